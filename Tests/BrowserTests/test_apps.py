@@ -83,6 +83,7 @@ def test_lists_an_app_and_links_to_what_it_owns(visit, start, own, environment):
     expect(page).to_have_url(f"/apps/default/{share}?environment={environment}")
 
 
+@pytest.mark.long
 def test_stop_asks_first_and_deletes_what_the_app_owns(visit, api, start, own, environment):
     # Names are not unique.
     twin, app = start("train"), start("train")

@@ -215,6 +215,7 @@ def test_page_loads_without_a_majority(page, world):
     expect(page.locator("#banner")).to_be_hidden()
 
 
+@pytest.mark.long
 @pytest.mark.quick_cases(1)
 @pytest.mark.parametrize(("fault", "repair"), [("pause", "resume"), ("kill", "restart")])
 def test_page_recovers_from_the_loss_of_its_node(page, world, fault, repair):

@@ -147,6 +147,7 @@ def test_killing_the_primary_region_stops_nfs_but_not_the_volume(visitors, world
     expect_healthy(page)
 
 
+@pytest.mark.long
 def test_slowing_a_link_and_cutting_off_a_region(visitors, world, nodes):
     page = visitors.open(world, "/compare", address=nodes[SECOND].address)
     expect_healthy(page)

@@ -215,6 +215,7 @@ def test_a_writer_starts_only_after_the_last_commit_of_an_ended_pod(kubelet, vol
     retry(ended.unpublish)
 
 
+@pytest.mark.long
 def test_a_writer_waits_for_a_pod_that_ended_while_the_mounter_was_down(cluster, balancer, volume):
     with Kubelet(cluster, balancer.address, mounter_options=["--keep-mounts"]) as kubelet:
         ended = kubelet.publish(volume.name, commitEvery=0)
@@ -335,6 +336,7 @@ def test_mounts_outlive_a_mounter_that_keeps_them(cluster, balancer, volume):
     assert volume.published() == {"log": b"down up down up "}
 
 
+@pytest.mark.long
 def test_a_repair_keeps_a_read_only_container_read_only_and_frees_sub_paths(kubelet, volume, tmp_path):
     volume.put({"sub/file": b""})
     pod, sub_path = kubelet.publish(volume.name), kubelet.pods / "uid/volume-subpaths/data/main/0"

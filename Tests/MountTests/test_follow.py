@@ -219,6 +219,7 @@ def test_a_follower_keeps_open_files_and_catches_up_after_a_failover(volume, fau
     wait_for_content(points[0] / "model", contents[1])
 
 
+@pytest.mark.long
 @pytest.mark.usefixtures("cluster")
 @pytest.mark.parametrize("follow", [["prod"], pytest.param([], marks=pytest.mark.long)], ids=["tag", "newest"])
 def test_a_follower_moves_only_when_its_region_has_the_content(tmp_path, follow):

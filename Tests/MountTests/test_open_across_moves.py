@@ -186,6 +186,7 @@ def test_a_log_that_stays_open_keeps_the_lines_of_both_hosts(cluster, volume):
     assert volume.handle.conflicts() == []
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("options", [(), pytest.param(FOLLOW, marks=pytest.mark.long)], ids=["reload", "follower"])
 def test_a_removed_directory_keeps_its_entries_for_a_descriptor(volume, options):
     old = {"looked-up": b"small", "untouched": OLD}

@@ -312,6 +312,7 @@ def test_a_file_with_many_patches_is_cached(cluster, volume, mount):
     assert files_in(point) == files_in(writer) and bytes_served(point) == 0
 
 
+@pytest.mark.long
 def test_a_killed_mount_leaves_no_partial_file_in_use(cluster, volume, mount, cache):
     model = random.randbytes(48 * MIB)
     volume.put({"model": model})
@@ -351,6 +352,7 @@ def test_opens_succeed_while_the_cached_file_comes_and_goes(cluster, volume, mou
                 path.unlink()
 
 
+@pytest.mark.long
 def test_a_revoked_token_opens_no_cached_file(cluster, volume, mount, tmp_path):
     volume.put({"model": random.randbytes(2 * MIB)})
     token = volume.api("POST", "/tokens", json={"scopes": [{"filesystem": volume.id, "write": False}]}).json()

@@ -30,6 +30,7 @@ def assert_unmounts_at_once(cluster, point):
     assert time.monotonic() - began < 20 and not is_mounted(point)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("role", ["replicated", pytest.param("on_demand", marks=pytest.mark.long)])
 def test_a_read_in_an_excluded_region_fails(cluster, create, role):
     """`role` is that of the mount's region before its exclusion."""

@@ -94,6 +94,7 @@ def test_a_commit_is_not_repeated_when_the_journal_disk_was_full(cluster, volume
         run("umount", "--lazy", disk)
 
 
+@pytest.mark.long
 @needs_root
 @pytest.mark.parametrize("command", ["unmount", pytest.param("mount", marks=pytest.mark.long)])
 def test_a_mount_that_is_killed_while_it_writes_mapped_pages_is_released(cluster, volume, faults, command):

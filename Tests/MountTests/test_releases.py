@@ -174,6 +174,7 @@ def test_a_region_that_is_cut_off_fails_the_wait(cluster, volume, faults):
     assert files_in(point) == {"model": b"2"}
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("fault", ["kill", pytest.param("pause", marks=pytest.mark.long)])
 def test_the_followers_of_a_lost_node_are_still_waited_for(cluster, tmp_path, fault):
     with running_cluster(tmp_path / "cluster", regions=[LOCAL], nodes_per_region=3) as own:

@@ -85,6 +85,7 @@ def test_a_paused_node_does_not_apply_old_requests_when_it_resumes(region, node)
     assert share.published() == {"marker": b"marker", **{f"{name}/file": b"new" for name in ("truncated", "recreated", "locked")}}
 
 
+@pytest.mark.long
 def test_writers_only_pause_while_each_node_stops_in_turn(region):
     share = region.create("nfs")
     points = [share.mount(*region.through(node), region=HOME) for node in (1, 2)]

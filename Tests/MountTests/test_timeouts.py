@@ -18,6 +18,7 @@ def is_served(point):
     return outcome(os.statvfs, point) != "ETIMEDOUT"
 
 
+@pytest.mark.long
 def test_a_lock_outlives_the_writes_that_were_made_under_it(create, faults):
     share = create("nfs")
     point, other = share.mount(*FAILING), share.mount(region=HOME)

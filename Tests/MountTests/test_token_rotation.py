@@ -87,6 +87,7 @@ def test_open_files_locks_and_changes_survive_rotations(cluster, filesystem, mou
     assert {path.name: path.read_bytes() for path in copy.iterdir()} == expected
 
 
+@pytest.mark.long
 @pytest.mark.quick_cases(1)
 def test_a_token_that_does_not_work_is_reported_and_not_used(filesystem, mount):
     for number, offer in enumerate([lambda: mount.offer(write=False), lambda: mount.file.write_text("wrong")], 1):

@@ -179,6 +179,7 @@ def test_expiry_is_reported_until_the_running_node_is_renewed(deploy):
     wait_for(lambda: not problems(cluster))
 
 
+@pytest.mark.long
 def test_a_node_keeps_its_certificate_if_the_new_one_is_unusable(deploy, tmp_path):
     cluster = deploy().start()
     node = cluster.nodes[0]

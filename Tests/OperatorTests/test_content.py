@@ -146,6 +146,7 @@ def test_a_new_file_is_not_deduplicated_against_a_corrupt_copy(tmp_path):
         assert (tmp_path / "copy").read_bytes() == data
 
 
+@pytest.mark.long
 @pytest.mark.quick_cases(1)
 @pytest.mark.parametrize(("source", "clone"), [("volume", "nfs"), ("volume", "volume"), ("nfs", "nfs")])
 def test_a_clone_replaces_corrupt_copies_before_its_source_is_deleted(tmp_path, source, clone):
@@ -167,6 +168,7 @@ def test_a_clone_replaces_corrupt_copies_before_its_source_is_deleted(tmp_path, 
         assert (tmp_path / "got").read_bytes() == data
 
 
+@pytest.mark.long
 def test_an_interrupted_clone_does_not_pass_for_intact(tmp_path):
     (tmp_path / "f").write_bytes(os.urandom(100_000))
     with Regions(tmp_path, REGIONS) as world, ThreadPoolExecutor() as pool:

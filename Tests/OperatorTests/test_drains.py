@@ -47,6 +47,7 @@ def test_an_exclusion_does_not_warn_of_removed_nodes(tmp_path):
         assert "unreachable" not in world.cli("volume", "regions", "data", "--replicate-to", "berlin", "--wait").stderr
 
 
+@pytest.mark.long
 def test_a_second_drain_verifies_a_network_file_system(tmp_path):
     (tmp_path / "f").write_bytes(data := os.urandom(100_000))
     with Regions(tmp_path, ["berlin"] * 4) as world:

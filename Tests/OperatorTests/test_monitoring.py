@@ -155,6 +155,7 @@ def test_disk_gauges_describe_the_data_directory(single):
     assert scrape.sum("atoll_disk_full") == 0
 
 
+@pytest.mark.long
 def test_gauges_and_readiness_follow_the_loss_of_a_majority(deploy):
     deployment = deploy(3).start()
     deployment.cli("volume", "create", "data")

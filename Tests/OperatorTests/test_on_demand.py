@@ -73,6 +73,7 @@ def test_content_is_fetched_once_and_again_if_the_cache_is_corrupt(volume):
     assert volume.fetched_by_reading("file", data) < 0.05
 
 
+@pytest.mark.long
 def test_the_cache_is_bounded_and_ends_with_the_volume(volume):
     old, large, new = volume.put("old", MIB), volume.put("large", 40 * MIB), volume.put("new", MIB)
     for path, data in {"old": old, "large": large, "new": new}.items():
@@ -160,6 +161,7 @@ def test_the_region_writes_but_never_counts_for_durability(volume):
     volume.home("PUT", f"{volume.url}/files/later", content=os.urandom(MIB), wait="all")
 
 
+@pytest.mark.long
 def test_the_last_copy_in_a_cache_is_stored_after_a_recovery(tmp_path):
     with Regions(tmp_path, ["edge", "other", "home"], cache_bytes=CACHE, read_cache_bytes=CACHE) as world:
         (edge, other, home), data = map(world.api, world.nodes), os.urandom(4 * MIB)

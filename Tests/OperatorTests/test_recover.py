@@ -47,6 +47,7 @@ def deployment(deploy):
     return deployment
 
 
+@pytest.mark.long
 def test_a_cluster_is_rebuilt_from_its_last_node(deployment):
     survivor, *lost = deployment.nodes
     volume = deployment.json("volume", "list")["filesystems"][0]["id"]

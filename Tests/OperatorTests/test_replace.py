@@ -9,6 +9,7 @@ from test_monitoring import Scrape
 SHARE = "network file system 'payroll'"
 
 
+@pytest.mark.long
 def test_a_machine_is_drained_after_its_replacement_has_joined(deploy):
     deployment = deploy(3).start()
     first, second, old = deployment.nodes

@@ -160,6 +160,7 @@ def test_a_restore_widens_no_volume_that_it_does_not_name(world, tmp_path):
     assert [catalog(world)["cached"][role] for role in ("replicate_to", "on_demand")] == [["berlin"], ["paris"]]
 
 
+@pytest.mark.long
 def test_an_exclusion_keeps_intact_content_and_leaves_no_trace(tmp_path):
     with Regions(tmp_path, [*INSIDE, OUTSIDE], garbage_grace_s=4) as world:
         (berlin, paris, _), api = world.nodes, world.api(world.nodes[0])
@@ -180,6 +181,7 @@ def test_an_exclusion_keeps_intact_content_and_leaves_no_trace(tmp_path):
         volume.assert_copy(api, catalog(world)[volume.name])
 
 
+@pytest.mark.long
 @pytest.mark.skipif(not shutil.which("nfs-cp"), reason="needs libnfs-utils")
 def test_an_excluded_region_deletes_its_journal_of_changes_over_nfs(tmp_path):
     world, name = Regions(tmp_path, [*INSIDE, OUTSIDE], garbage_grace_s=4), uuid.uuid4().hex

@@ -11,6 +11,7 @@ from regional import MIB, Regions
 from runbooks import check_stored, lose, refusal, replica, store
 
 
+@pytest.mark.long
 def test_a_killed_node_keeps_its_version_without_a_majority(deploy):
     deployment = deploy(3).start()
     volume, last = deployment.json("volume", "create", "data")["id"], deployment.nodes[2]
@@ -43,6 +44,7 @@ def test_a_replica_that_never_met_a_leader_does_not_serve_an_empty_volume(tmp_pa
         check_stored(world, "volume", "data")
 
 
+@pytest.mark.long
 def test_restarted_nodes_meet_although_their_seeds_are_down(deploy):
     deployment = deploy(3).start()
     founders, joiner = list(deployment.nodes), deployment.join("region-1")

@@ -82,6 +82,7 @@ def test_the_admin_token_alone_changes_no_trust(deploy, tmp_path):
         assert client.get("/v1/certificate").json() == before and "PRIVATE" not in json.dumps(before)
 
 
+@pytest.mark.long
 def test_the_key_is_replaced_while_clients_write(deploy, tmp_path):
     deployment = start(deploy)
     old = shutil.copytree(deployment.authority, tmp_path / "old")
@@ -166,6 +167,7 @@ def peer_reply(node, directory):
         return connection.recv(4096)
 
 
+@pytest.mark.long
 def test_a_revoked_key_is_refused_even_after_a_restart(deploy, tmp_path):
     deployment = start(deploy, 2)
     first, second = deployment.nodes

@@ -159,6 +159,7 @@ def test_the_expiry_of_the_https_certificate_is_reported(deploy):
     wait_for(lambda: findings(deployment) == {"certificates": "ok"})
 
 
+@pytest.mark.long
 def test_nfs_refuses_the_certificate_of_a_removed_node(deploy):
     deployment = deploy(3)
     first, second, removed = deployment.nodes

@@ -285,6 +285,7 @@ def test_a_listing_during_a_failover_keeps_working_directories(cluster, mount):
         assert os.readlink(f"/proc/self/fd/{held}") == str(directory)
 
 
+@pytest.mark.long
 def test_objects_keep_their_numbers_through_two_failovers(cluster, mount):
     point = mount("--commit-every", "0")
     directories = [point / "restaged", point / "between"]

@@ -135,6 +135,7 @@ def test_a_mistake_gets_one_line_and_changes_nothing(cluster, arguments, code, m
     assert len(cluster.json("token", "list", "--all")["tokens"]) == before
 
 
+@pytest.mark.long
 def test_the_admin_token_is_replaced_in_three_steps(deploy):
     deployment = deploy().start()
     [node], old, file = deployment.nodes, deployment.token, deployment.authority / "admin-token"

@@ -38,6 +38,7 @@ def test_a_commit_sends_one_copy_to_each_region(world, durability):
     assert_one_copy(world, before)
 
 
+@pytest.mark.long
 def test_many_readers_of_a_cold_file_cause_one_transfer(world):
     api, data = world.api(world.nodes[0]), os.urandom(SIZE)
     url = api.create("cold", replicate_to=["a"], on_demand=["b"])

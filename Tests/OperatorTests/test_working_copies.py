@@ -53,6 +53,7 @@ def test_a_journal_that_cannot_be_replayed_is_reported_and_keeps_its_node(tmp_pa
         assert "unpublished changes over NFS" in world.cli("node", "remove", str(node.id), "--yes", check=False).stderr
 
 
+@pytest.mark.long
 def test_the_removal_of_a_stopped_node_warns_of_its_changes(tmp_path):
     world = Regions(tmp_path, ["berlin", "berlin", "paris", "ohio"])
     serve_nfs(node := world.nodes[1])
@@ -68,6 +69,7 @@ def test_the_removal_of_a_stopped_node_warns_of_its_changes(tmp_path):
         assert "may be deleted" not in removal.stdout
 
 
+@pytest.mark.long
 def test_changes_on_a_full_disk_are_reported_and_published_later(tmp_path):
     if os.geteuid() != 0:
         pytest.skip("mounting a tmpfs needs root")

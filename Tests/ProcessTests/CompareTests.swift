@@ -60,7 +60,7 @@ extension Processes {
             return await cluster.digestsDiffer()
         }
 
-        @Test func aSmallComparisonHasAllThatItPromises() async throws {
+        @Test(.long) func aSmallComparisonHasAllThatItPromises() async throws {
             let cluster = try LocalCluster(regions: Self.regions, map: "toy")
             defer { cluster.end() }
             let files = [try cluster.write("tiny.yaml", Self.workload), try cluster.write("queue.yaml", Self.contention)]
@@ -143,7 +143,7 @@ extension Processes {
         }
 
         /// Measured and simulated beside each other, with the costs of local calls that were measured for it.
-        @Test func aPredictionStandsBesideWhatWasMeasured() async throws {
+        @Test(.long) func aPredictionStandsBesideWhatWasMeasured() async throws {
             let cluster = try LocalCluster(regions: ["north", "east"], map: "toy")
             defer { cluster.end() }
             let file = try cluster.write("tiny.yaml", Self.workload.replacingOccurrences(of: "repetitions: 2", with: "repetitions: 1"))

@@ -9,7 +9,7 @@ extension Processes {
     struct LiveNetworkTests {
         static let regions = ["us-east-1", "eu-west-1", "ap-northeast-1"]
 
-        @Test func theKernelFeelsTheMapsLinks() async throws {
+        @Test(.long) func theKernelFeelsTheMapsLinks() async throws {
             let cluster = try LocalCluster(regions: Self.regions, map: "aws", options: ["--network", "namespaces"])
             defer { cluster.end() }
             let network = try LiveNetwork(cluster)

@@ -25,7 +25,7 @@ extension Processes {
 
         private static let large = "seq 30000000 | head -c \(SessionJournal.memoryLimit + 40 << 20)"
 
-        @Test func moreThanMemoryHolds() async throws {
+        @Test(.long) func moreThanMemoryHolds() async throws {
             try await withMount(["--commit-every", "0"]) { mount in
                 #expect(LiveMount.shell("\(Self.large) > model", in: mount.path).status == 0)
                 try loseSession(mount)

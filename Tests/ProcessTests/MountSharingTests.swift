@@ -6,7 +6,7 @@ extension Processes {
     /// One file system, mounted twice: each mount has a kernel's view of its own, as on two hosts.
     @Suite(.serialized, .enabled(if: LiveMount.obstacle.isEmpty, "mounts can not be had here: \(LiveMount.obstacle)"))
     struct MountSharingTests {
-        @Test func logsOfTwoHosts() async throws {
+        @Test(.long) func logsOfTwoHosts() async throws {
             let cluster = try LocalCluster.shared(regions: ["a", "b"])
             defer { cluster.end() }
             #expect(cluster.run(["nfs", "create", "share", "--primary", "a"]).status == 0)

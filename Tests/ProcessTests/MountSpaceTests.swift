@@ -15,7 +15,7 @@ extension Processes {
             return (Int(told.f_blocks) * block, Int(told.f_blocks - told.f_bfree) * block, Int(told.f_bavail) * block)
         }
 
-        @Test(.enabled(if: Tmpfs.isPossible, "needs root, to mount a small disk")) func whatTheDiskTakes() async throws {
+        @Test(.long, .enabled(if: Tmpfs.isPossible, "needs root, to mount a small disk")) func whatTheDiskTakes() async throws {
             let cluster = try LocalCluster(regions: ["a"])
             defer { cluster.end() }
             let disk = try cluster.moveToSmallDisk()

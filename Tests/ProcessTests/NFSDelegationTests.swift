@@ -25,7 +25,7 @@ extension Processes {
 
         /// A client reads a file of another region's again and again, and asks nobody; a client of another node writes to it, and the first
         /// one reads that. Times are not looked at: what is asked of the server is counted.
-        @Test(arguments: Tier.cases(["4.2", "4.0", "4.1"], quick: 1)) func readsWithoutAsking(version: String) async throws {
+        @Test(.long, arguments: ["4.2", "4.0", "4.1"]) func readsWithoutAsking(version: String) async throws {
             let cluster = try LocalCluster(regions: ["a", "b"])
             defer { cluster.end() }
             #expect(cluster.run(["nfs", "create", "share", "--primary", "a"]).status == 0)

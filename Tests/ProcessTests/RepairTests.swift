@@ -82,7 +82,7 @@ extension Processes {
             #expect(await cluster.digestsDiffer() == "")
         }
 
-        @Test func aReplicaWhoseSnapshotIsDestroyedIsFilledFromAnotherNode() async throws {
+        @Test(.long) func aReplicaWhoseSnapshotIsDestroyedIsFilledFromAnotherNode() async throws {
             let cluster = try LocalCluster(regions: ["a", "b", "c"])
             defer { cluster.end() }
             let client = cluster.client(cluster.nodes[0])

@@ -16,7 +16,7 @@ extension Processes {
             #expect(isKnown, "nobody noticed that two nodes are gone")
         }
 
-        @Test func aCommitThatCanNotGoThroughSaysWhy() async throws {
+        @Test(.long) func aCommitThatCanNotGoThroughSaysWhy() async throws {
             let cluster = try LocalCluster(regions: ["a", "b", "c"])
             defer { cluster.end() }
             #expect(cluster.run(["volume", "create", "data"]).status == 0)

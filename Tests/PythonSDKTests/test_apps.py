@@ -19,6 +19,7 @@ def listed(cluster, name):
     return [app for app in cluster.json("app", "list")["apps"] if app["name"] == name]
 
 
+@pytest.mark.long
 def test_app_list_shows_tasks_and_app_stop_ends_the_calls(cluster, name, tmp_path):
     app, path = atoll.App(name), tmp_path / "data"
     with pytest.warns(UserWarning, match="deprecated"):

@@ -148,6 +148,7 @@ def test_tag_changes_whose_responses_are_lost(proxy, cluster, name):
     assert (other.tags(), proxy.lost) == ({}, 3)
 
 
+@pytest.mark.long
 def test_a_paused_node_is_passed_over(faulty, name):
     volume = new(atoll.Volume, name, faulty.client())
     put(volume, "/f", b"x")

@@ -79,6 +79,7 @@ def test_mount_options_and_versions(tmp_path):
             assert caught.value.errno == errno.EROFS
 
 
+@pytest.mark.long
 def test_older_spellings_and_anonymous_file_systems_in_an_imported_module(cluster, tmp_path, name):
     module = f"""
         import os

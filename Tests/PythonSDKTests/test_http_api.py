@@ -131,6 +131,7 @@ def test_put_sets_the_owner_of_the_file_and_its_new_directories(nodes, name, kin
     nodes[0]("PUT", f"{url}/files/other", content=b"x", user_id=2**32 - 1, expect=400)
 
 
+@pytest.mark.long
 def test_a_distant_node_serves_what_another_has_just_acknowledged(tmp_path):
     with running_cluster(tmp_path / "cluster") as cluster, apis(cluster) as nodes:
         leader, other, distant = sorted(cluster.nodes, key=lambda node: node["groups"][0]["role"] != "leader")

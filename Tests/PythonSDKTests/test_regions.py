@@ -93,6 +93,7 @@ def test_warm_fills_an_on_demand_region(cluster):
             volume.warm("a b")
 
 
+@pytest.mark.long
 def test_move_to_another_region(irish, name):
     files = {"weights": os.urandom(300_000)}
     put(irish, files)

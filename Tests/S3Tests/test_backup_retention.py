@@ -254,6 +254,7 @@ def test_interrupted_deletion_blocks_other_machines_until_it_is_repeated(files, 
     assert store.verified() == [2, 3]
 
 
+@pytest.mark.long
 @pytest.mark.quick_cases(1)
 @pytest.mark.parametrize("folder", ["objects", "backups"])
 def test_deletion_on_another_machine_fails_a_running_backup(files, minio, proxy, machine, folder):

@@ -282,6 +282,7 @@ def test_invalid_arguments(argument, value):
     assert "password" not in str(raised.value)
 
 
+@pytest.mark.long
 @pytest.mark.quick_cases(1)
 @pytest.mark.parametrize("ending", [None, signal.SIGINT, signal.SIGKILL])
 def test_nothing_is_left(cluster, minio, bucket, path, tmp_path, ending):

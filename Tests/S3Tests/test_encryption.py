@@ -100,6 +100,7 @@ def test_a_bucket_hides_content_and_the_reader_decrypts_it(deploy, minio, key, t
     assert not findings(deployment, "bucket of")
 
 
+@pytest.mark.long
 def test_a_wrong_or_missing_key_refuses_to_start_and_the_key_can_be_replaced(deploy, minio, key, other_key, tmp_path):
     deployment = deploy()
     [node] = deployment.nodes
@@ -137,6 +138,7 @@ def test_a_wrong_or_missing_key_refuses_to_start_and_the_key_can_be_replaced(dep
     files.verify()
 
 
+@pytest.mark.long
 def test_an_unencrypted_bucket_is_converted(deploy, minio, key, tmp_path):
     deployment = deploy()
     [node] = deployment.nodes

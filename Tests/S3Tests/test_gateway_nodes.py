@@ -87,6 +87,7 @@ def test_node_without_a_replica_forwards(deploy, monkeypatch, tls):
                 node.get("k")
 
 
+@pytest.mark.long
 def test_virtual_hosts(deploy, monkeypatch):
     deployment = deploy(2)
     gateway = start(deployment, domains=["s3.test"])
@@ -140,6 +141,7 @@ def test_cors(deploy):
     assert bucket.get_bucket_cors()["CORSRules"][0]["AllowedOrigins"] == origins
 
 
+@pytest.mark.long
 def test_small_requests_run_in_the_primary_region(tmp_path):
     with running_cluster(tmp_path / "cluster", regions=["near", "far"]) as cluster:
         nodes = sorted(cluster.nodes, key=lambda node: node["region"])

@@ -126,6 +126,7 @@ def test_kill_during_uploads_loses_and_leaks_nothing(deploy, minio, proxy):
     files.verify()
 
 
+@pytest.mark.long
 def test_file_in_a_lost_object_can_be_written_again(deploy, minio, tmp_path):
     deployment = deploy()
     [node] = deployment.nodes
@@ -186,8 +187,8 @@ def test_client_of_another_node_learns_the_cause(deploy, minio, proxy, kind, opt
     assert all(each.returncode != 0 and "object store" in each.stderr for each in failures), "".join(each.stderr for each in failures)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("store", ["minio", "garage"])
-@pytest.mark.long(store="garage")
 def test_replacement_node_serves_from_the_bucket(deploy, minio, proxy, request, store):
     server = request.getfixturevalue(store)
     deployment = deploy(4)
@@ -221,6 +222,7 @@ def test_replacement_node_serves_from_the_bucket(deploy, minio, proxy, request, 
     assert [metric(peer, "downloaded_bytes_total") for peer in peers] == [0, 0]
 
 
+@pytest.mark.long
 def test_content_that_awaits_adoption_is_not_lost(deploy, minio, proxy):
     """The region's newest node has no bucket."""
     deployment = deploy(5)

@@ -151,8 +151,8 @@ def test_node_that_starts_without_its_bucket_stops_when_it_returns(owner, mistak
     owner.verify()
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("mistake", ["copy", "empty"])
-@pytest.mark.long(mistake="empty")
 def test_take_over_gives_the_prefix_to_one_directory(minio, tmp_path, mistake):
     with new_owner(tmp_path, minio) as owner:
         node, files, before = owner.node, owner.files, owner.listing()

@@ -6,8 +6,8 @@ from botocore.exceptions import EndpointConnectionError, ReadTimeoutError
 from servers import Garage, MinIO, s3_client
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("kind", [MinIO, Garage])
-@pytest.mark.long(kind=Garage)
 def test_objects_survive_a_pause_and_a_restart(kind, tmp_path):
     with kind(tmp_path) as server:
         bucket = server.make_bucket()

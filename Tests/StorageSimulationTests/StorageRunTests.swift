@@ -23,9 +23,11 @@ import Testing
 
     @Test(arguments: StorageMutant.allCases)
     func mutantIsCaught(mutant: StorageMutant) {
-        // Two need rare histories, first seen at seeds 1,785 and 105. Their searches start near those.
-        let first: UInt64 = mutant == .packNumberReused ? 1_780 : mutant == .packRetiredEarly ? 100 : 1
-        for seed in first...2_000 {
+        // These need rare histories. Their searches start near the first seed that has one.
+        let first: [StorageMutant: UInt64] = [
+            .packNumberReused: 1_780, .packRetiredEarly: 235, .objectDeletedEarly: 80, .claimNotRenewed: 128,
+        ]
+        for seed in first[mutant, default: 1]...2_000 {
             guard let violation = StorageRun.run(seed: seed, mutant: mutant).violations.first else { continue }
             print("mutant \(mutant.rawValue): \(seed) seeds, \(violation)")
             return

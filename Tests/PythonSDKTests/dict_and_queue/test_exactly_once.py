@@ -130,6 +130,7 @@ def test_a_forgotten_outcome_is_reported(losing, monkeypatch):
         assert queue.get_many(9) == [LARGE, 2]
 
 
+@pytest.mark.long
 def test_functions_in_every_region_compete(cluster):
     app, rounds = atoll.App(), count(quick=6, long=100)
     with Dict.ephemeral() as shared, Queue.ephemeral() as queue:

@@ -337,6 +337,7 @@ def test_a_second_process_waits_for_a_build_and_repeats_an_interrupted_one(clust
     assert len(list(cache.glob("*/build-*"))) == 1
 
 
+@pytest.mark.long
 @pytest.mark.quick_cases(1)
 @pytest.mark.parametrize(
     ("requirement", "find_links"),

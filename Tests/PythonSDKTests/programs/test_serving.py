@@ -225,6 +225,7 @@ def test_an_endpoint_with_proxy_authentication_refuses_only_its_own_requests(htt
         assert http.get(public.get_web_url()).json() == "open" and not (tmp_path / "called").exists()
 
 
+@pytest.mark.long
 @pytest.mark.quick_cases(1)
 @pytest.mark.parametrize("is_streamed", [False, True])
 def test_a_single_use_endpoint_commits_before_its_response_ends(http, tmp_path, name, is_streamed):
@@ -253,6 +254,7 @@ def test_a_single_use_endpoint_commits_before_its_response_ends(http, tmp_path, 
             http.post(store.get_web_url(), content="delete").raise_for_status()
 
 
+@pytest.mark.long
 @pytest.mark.quick_cases(1)
 @pytest.mark.parametrize("decorator", ["server", "cls"])
 def test_a_program_with_a_server_class_runs_its_build_function(cluster, tmp_path, name, monkeypatch, decorator):
