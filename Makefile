@@ -30,10 +30,10 @@ TOOLCHAIN_PACKAGES := binutils ca-certificates git libc6-dev libcurl4 libncurses
 PACKAGES := $(TOOLCHAIN_PACKAGES) libsqlite3-dev libzstd-dev libisal-dev libssl-dev libexpat1-dev libfuse3-dev fuse3
 # What the tests of NFS use as clients: the kernel's own, in a process, and libnfs. Without them those tests are skipped.
 # And the programs that the tests of mounts use unchanged; one that is missing is named and left out.
-TEST_PACKAGES := user-mode-linux socat kmod nfs-common nfs4-acl-tools iproute2 libnfs-utils curl attr acl gcc git python3 python3-gdbm python3-flufl.lock python3-pip \
+TEST_PACKAGES := user-mode-linux socat kmod nfs-common netbase nfs4-acl-tools iproute2 libnfs-utils curl attr acl gcc git python3 python3-gdbm python3-flufl.lock python3-pip \
     python3-setuptools-whl rsync sqlite3 flite binutils dpkg-dev patchelf groff-base zsh fish openssl bubblewrap xz-utils
-# The browser that Tests/BrowserTests drives, and a font for it.
-BROWSER_PACKAGES := chromium fonts-liberation
+# The browser that Tests/BrowserTests drives, and fonts for it. Without DejaVu, Debian's default font is a monospaced one.
+BROWSER_PACKAGES := chromium fonts-dejavu-core fonts-liberation
 # For `make install` and `make dist`.
 DIST_PACKAGES := binutils dpkg-dev patchelf python3 python3-pip
 INPUT ?=
