@@ -25,6 +25,8 @@ final class FileOfBytes: MountableSession {
         var failed: Set<HandleID> = []
         /// Reads are not answered.
         var isSilent = false
+        /// So many reads arrive after their handle was closed.
+        var lateReads = 0
         var writes = 0
         /// Its access control list.
         var list: [UInt8]?
@@ -120,6 +122,9 @@ final class FileOfBytes: MountableSession {
         let handle: HandleID
         switch operation {
         case .lock where state.isLockedElsewhere: return .wouldBlock
+        case .read where state.lateReads > 0:
+            state.lateReads -= 1
+            return .badHandle
         case .remove(let path, _): return state.names.contains(where: { Array($0.utf8) == path.components.last }) ? nil : .notFound
         case .write(let used, _), .read(let used, _, _), .flush(let used), .sync(let used), .close(let used, abandon: false): handle = used
         default: return nil

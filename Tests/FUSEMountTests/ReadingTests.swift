@@ -64,6 +64,15 @@ import Testing
         #expect(reads.count <= blocks, "\(reads.count) reads of \(blocks) blocks")
     }
 
+    /// A read that follows writes uses the writers' handle, which each writer in turn can close before the read arrives.
+    @Test func aReadOutlastsSeveralWriters() async throws {
+        let open = try await open().handle
+        file.state.withLock { $0.lateReads = 5 }
+        #expect(try await read(open, 1_000_003, 100) == Array(bytes[1_000_003..<1_000_103]))
+        file.state.withLock { $0.lateReads = .max }
+        await #expect(throws: FileFailure.self) { try await read(open, 4_000_003, 100) }
+    }
+
     @Test func whatIsWrittenIsRead() async throws {
         let (number, reader) = try await open()
         _ = try await read(reader, 100_000, 4_096)

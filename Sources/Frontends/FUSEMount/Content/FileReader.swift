@@ -67,16 +67,26 @@ final class FileReader: Sendable {
         return pieces
     }
 
+    /// How often a read is repeated because its handle was closed.
+    private static let lostHandleLimit = 64
+
     /// Returns the bytes in pieces, up to the end of the file.
     func read(_ open: UInt64, offset: UInt64, length: UInt32) async throws(FileFailure) -> [ByteBuffer] {
-        do throws(FileFailure) { return try await readOnce(open, offset: offset, length: length) } catch {
-            // A read flushes the writes before it, which can be refused. And another handle may have replaced the one that it used.
-            let isOfWriting = [.noSpace, .quotaExceeded, .tooLarge].contains(error.code)
-            guard isOfWriting || error.code == .badHandle || error.code == .stale, let number = inodes.with({ $0.opens.files[open]?.node })
-            else { throw error }
-            if isOfWriting { try await writer.flush(number) }
+        var (lostHandles, hasRetried) = (0, false)
+        while true {
+            do throws(FileFailure) { return try await readOnce(open, offset: offset, length: length) } catch {
+                guard let number = inodes.with({ $0.opens.files[open]?.node }) else { throw error }
+                // A read that follows writes uses the writers' handle. Each writer in turn may close it before the read arrives.
+                if error.code == .badHandle, lostHandles < Self.lostHandleLimit {
+                    lostHandles += 1
+                    continue
+                }
+                // A read flushes the writes before it, which can be refused. And another handle may have replaced the one that it used.
+                let isOfWriting = [.noSpace, .quotaExceeded, .tooLarge].contains(error.code)
+                guard isOfWriting || error.code == .stale, !exchange(&hasRetried, with: true) else { throw error }
+                if isOfWriting { try await writer.flush(number) }
+            }
         }
-        return try await readOnce(open, offset: offset, length: length)
     }
 
     private func readOnce(_ open: UInt64, offset: UInt64, length: UInt32) async throws(FileFailure) -> [ByteBuffer] {
