@@ -110,7 +110,9 @@ extension Processes {
             def checkpoints():
                 if is_first:
                     wait("reading")
-                    for _ in range(8):
+                    kills, deadline = 0, time.monotonic() + 120
+                    while kills < 8 or not told("seen") and time.monotonic() < deadline:
+                        kills += 1
                         process = start(train)
                         time.sleep(random.uniform(0.1, 0.6))
                         os.kill(process, signal.SIGKILL)
@@ -127,6 +129,7 @@ extension Processes {
                         continue  # It was replaced while it was being read.
                     assert len(model) == 300_000 and len(set(model)) == 1, f"a torn checkpoint of {len(model)} bytes"
                     seen.add(model[0])
+                    if len(seen) > 1: tell("seen")
                 assert len(seen) > 1, "no new checkpoint was seen"
 
             def database():
