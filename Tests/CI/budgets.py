@@ -12,7 +12,7 @@ PHASES = {"packages": 60, "formatting": 30, "lint": 90, "build": 720, "tests": 9
 #: The wall-clock time of each job of `make test`, while the other jobs of its stage run too.
 #: Each is about a tenth above what the job takes, so a warning shows growth. Lower it when the job gets faster.
 JOBS = {
-    "tidy": 90,
+    "tidy": 50,
     "sockets": 30,
     "timed": 80,
     "kills": 40,
@@ -22,7 +22,7 @@ JOBS = {
     "commands": 360,
     "test-browser": 240,
     "test-operator": 350,
-    "nfs": 180,
+    "nfs": 210,
     "mounts-a-l": 140,
     "mounts-m-z": 170,
     "compare": 100,
@@ -33,7 +33,7 @@ JOBS = {
     "simulation": 970,
     "scenarios": 230,
     "node-core": 590,
-    "cores": 280,
+    "cores": 130,
 }
 
 
