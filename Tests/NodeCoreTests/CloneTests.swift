@@ -82,6 +82,25 @@ import Testing
         #expect(try get(cluster, writer, 20, on: 2) == ClusterDriver.bytes(20, seed: 1))
     }
 
+    @Test func aCloneWaitsWhileTheCatalogHasNoLeader() throws {
+        let cluster = begin()
+        let source = try cluster.create(.nfs, "source", region: "ap", on: 3)
+        var options = FilesystemOptions()
+        options.origin = source
+        let target = try cluster.create(.nfs, "target", region: "ap", on: 3, options: options)
+        cluster.run(for: .seconds(10))
+        let session = try cluster.open(source, on: 3)
+        try put(cluster, session, 10, on: 3)
+        cluster.cut = { ($0 == 3) != ($1 == 3) }
+        let deadline = cluster.now + .seconds(60)
+        let request = cluster.begin(on: 3) { .operation($0, session, .clone(into: target, version: nil), payload: nil, deadline: deadline) }
+        #expect(cluster.wait(request, on: 3, limit: .seconds(15)) == nil)
+        cluster.cut = { _, _ in false }
+        let reply = cluster.wait(request, on: 3)
+        if case .outcome? = reply {} else { Issue.record("the clone ended with \(String(describing: reply))") }
+        #expect(try get(cluster, try cluster.open(target, on: 3), 10, on: 3) == ClusterDriver.bytes(10, seed: 0))
+    }
+
     @Test func aPastVersionIsClonedAndTheSourceStaysAsItIs() throws {
         let cluster = begin()
         let source = try fill(cluster, .volume)

@@ -91,7 +91,7 @@ extension NodeState {
     mutating func serveClone(_ order: CloneOrder, call: ServedCall, _ progress: inout RequestProgress, into effects: inout [Effect])
         throws(Interrupt)
     {
-        let known = try readIndex(.catalog, Step(.readIndex, 1), &progress, into: &effects)
+        let known = try patientReadIndex(.catalog, &progress, into: &effects)
         try waitApplied(.catalog, known, Step(.applied, 1), &progress)
         guard let source = catalogRecord(order.source), source.isActive, let target = catalogRecord(order.target), target.isActive else {
             throw .failure(cloneFailure(order, .notFound, "it or \(order.target) has been deleted"))
@@ -100,7 +100,7 @@ extension NodeState {
             if target.policy.durability == .all, let away = unplannedNodes(of: target).first {
                 throw .failure(cloneFailure(order, .unavailable, "durability all requires every region, and \(away.region) is down"))
             }
-            let index = try readIndex(source.group, Step(.readIndex), &progress, into: &effects)
+            let index = try patientReadIndex(source.group, &progress, into: &effects)
             try waitApplied(source.group, index, Step(.applied), &progress)
             progress.clone = try cloneWork(order, call, source, target, &progress)
             progress.clone?.verifiesCopies = supports(.verifiedCopies) && leavesCopiesBehind(source, target)
