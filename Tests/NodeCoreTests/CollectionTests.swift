@@ -3,6 +3,7 @@ import FileAPI
 import Namespace
 import NodeCore
 import Primitives
+import TestSupport
 import Testing
 
 /// Garbage collection beside a file system without a leader, and on request.
@@ -59,7 +60,7 @@ import Testing
         #expect(cluster.hosts[0].chunks[pushed] == nil)
     }
 
-    @Test func anOutageKeepsOnlyTheChunksOfItsOwnFileSystem() throws {
+    @Test(.enabled(if: Tier.isLong, "runs in make test-long")) func anOutageKeepsOnlyTheChunksOfItsOwnFileSystem() throws {
         let cluster = try cluster()
         // Its only voter is node 3.
         let stuck = try volume(cluster, "stuck", seed: 1, policy: ReplicationPolicy(durability: .region))

@@ -3,6 +3,7 @@ import FileAPI
 import Membership
 import NodeCore
 import Primitives
+import TestSupport
 import Testing
 
 /// What a volume says of its regions: lag, the bound that it may put on it, and what a commit waits for.
@@ -155,7 +156,8 @@ import Testing
     }
 
     /// Looking for the chunks of a version needs a place among the requests, and waits for one.
-    @Test func aVersionThatComesWhileTheTableOfRequestsIsFullIsLookedForLater() throws {
+    @Test(.enabled(if: Tier.isLong, "runs in make test-long")) func aVersionThatComesWhileTheTableOfRequestsIsFullIsLookedForLater() throws
+    {
         let (cluster, id) = try cluster(.majority)
         let share = try cluster.create(.nfs, "share", region: "eu", on: 1)
         cluster.run(for: .seconds(5))

@@ -1,6 +1,7 @@
 import FileAPI
 import NodeCore
 import Primitives
+import TestSupport
 import Testing
 
 /// Commits that are larger than an entry of the log, and commits whose answer is lost.
@@ -69,7 +70,7 @@ import Testing
         }
     }
 
-    @Test func sixtyThousandFilesAreOneVersion() throws {
+    @Test(.enabled(if: Tier.isLong, "runs in make test-long")) func sixtyThousandFilesAreOneVersion() throws {
         let desk = try Desk()
         let session = try desk.cluster.open(desk.id, on: 2)
         try desk.fill(session, directories: 240, files: 250, size: 300, on: 2)

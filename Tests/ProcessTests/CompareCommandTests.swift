@@ -5,7 +5,7 @@ extension Processes {
     /// `atoll compare -- COMMAND` on real mounts.
     @Suite(.serialized, .enabled(if: LiveMount.obstacle.isEmpty, "cannot mount here: \(LiveMount.obstacle)"))
     struct CompareCommandTests {
-        @Test func aCommandRunsOnEachKindFromEachRegionAndLeavesNothing() async throws {
+        @Test(.long) func aCommandRunsOnEachKindFromEachRegionAndLeavesNothing() async throws {
             let cluster = try LocalCluster(regions: ["north", "east"], map: "toy")
             defer { cluster.end() }
             try FileManager.default.createDirectory(at: cluster.folder.appendingPathComponent("in"), withIntermediateDirectories: true)

@@ -4,7 +4,7 @@ import Testing
 extension Processes {
     /// `atoll compare --endpoint`, with no access to the cluster's directory.
     @Suite(.serialized) struct CompareEndpointTests {
-        @Test func everyRegionIsMeasuredAndNoFaultIsInjected() throws {
+        @Test(.long) func everyRegionIsMeasuredAndNoFaultIsInjected() throws {
             let cluster = try LocalCluster(regions: ["north", "east"], map: "toy")
             defer { cluster.end() }
             let workload = try cluster.write("tiny.yaml", CompareTests.workload)

@@ -175,7 +175,7 @@ extension Processes {
             #expect(!cluster.run(["nfs", "list"]).output.contains("calibrate-"))
         }
 
-        @Test(arguments: Tier.cases(["is cut off from all other regions", "are killed"], quick: 1))
+        @Test(.long, arguments: ["is cut off from all other regions", "are killed"])
         func whoeverInterruptsItFindsTheClusterMended(moment: String) async throws {
             let cluster = try LocalCluster(regions: Self.regions, map: "toy")
             defer { cluster.end() }

@@ -161,7 +161,7 @@ extension Processes {
         }
 
         /// Ctrl-C, the end of `up` without a word, the end of the router: nothing stays, and the data is there afterwards.
-        @Test func nothingIsLeftHoweverItEnds() async throws {
+        @Test(.long) func nothingIsLeftHoweverItEnds() async throws {
             let cluster = try LocalCluster(regions: ["a", "b", "c"], options: ["--network", "namespaces"])
             defer { cluster.end() }
             let bytes = LocalCluster.noise(10_000, seed: 3)

@@ -6,7 +6,7 @@ extension Processes {
     /// The kernel's NFS client has its copies made by the server.
     @Suite(.serialized, .enabled(if: KernelClient.obstacle.isEmpty, "no kernel client: \(KernelClient.obstacle)"))
     struct NFSCopyTests {
-        @Test func copiesMoveNoContent() async throws {
+        @Test(.long) func copiesMoveNoContent() async throws {
             let cluster = try LocalCluster(regions: ["a"])
             defer { cluster.end() }
             #expect(cluster.run(["nfs", "create", "share", "--primary", "a"]).status == 0)

@@ -78,7 +78,7 @@ extension Processes {
 
         /// A client writes to files of another region's again and again, and locks one, without opening them at its server. Who looks through
         /// another node, by NFS or through the API, finds what was written last, and the lock.
-        @Test func writesWithoutAsking() async throws {
+        @Test(.long) func writesWithoutAsking() async throws {
             let cluster = try LocalCluster(regions: ["a", "b"])
             defer { cluster.end() }
             #expect(cluster.run(["nfs", "create", "share", "--primary", "a"]).status == 0)

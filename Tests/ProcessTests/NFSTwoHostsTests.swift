@@ -11,7 +11,7 @@ extension Processes {
     struct NFSTwoHostsTests {
         /// With 4.0 the ledger is done before the servers are killed: a lock that its holder gives up while the server is away stands until the
         /// lease is over, for such a client can not say that it has reclaimed everything.
-        @Test(arguments: Tier.cases([("4.2", "4.1"), ("4.0", "4.0")], quick: 1))
+        @Test(.long, arguments: [("4.2", "4.1"), ("4.0", "4.0")])
         func programsShareWhileServersAreKilled(first: String, second: String) async throws {
             let cluster = try LocalCluster(regions: ["north", "east"], map: "toy")
             defer { cluster.end() }

@@ -89,7 +89,7 @@ extension Processes {
             #expect(await cluster.digestsDiffer() == "")
         }
 
-        @Test func aNodeThatIsLostIsReplaced() async throws {
+        @Test(.long) func aNodeThatIsLostIsReplaced() async throws {
             let cluster = try LocalCluster(regions: ["a"], nodesPerRegion: 4)
             defer { cluster.end() }
             try shortGrace(cluster)

@@ -4,7 +4,7 @@ import Testing
 extension Processes {
     /// `atoll up` in all its ways: how long it takes, what it costs to keep, and that it leaves nothing behind.
     @Suite(.serialized) struct StartTests {
-        @Test func nineNodesStartAndIdle() async throws {
+        @Test(.long) func nineNodesStartAndIdle() async throws {
             let (cluster, took) = try await seconds {
                 try LocalCluster(regions: ["us-east-1", "eu-west-1", "ap-northeast-1"], nodesPerRegion: 3, map: "aws")
             }

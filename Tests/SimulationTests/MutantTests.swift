@@ -48,7 +48,7 @@ import Testing
     }
 
     /// The fault itself is what is seen: without it the same world has nothing to find.
-    @Test(arguments: pins) func isNotSeenWhereItIsNot(pin: Pin) throws {
+    @Test(.enabled(if: Tier.isLong, "runs in make test-long"), arguments: pins) func isNotSeenWhereItIsNot(pin: Pin) throws {
         var scenario = try pin.scenario()
         scenario.options.storage = .standIn
         #expect(Simulation.run(scenario, seed: pin.seed).violations == [])
