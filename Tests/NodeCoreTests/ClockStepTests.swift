@@ -26,13 +26,6 @@ import Testing
         return (cluster, id)
     }
 
-    /// Sets a node's wall clock to the true time plus `seconds`.
-    private func setClock(of node: Int, offBy seconds: Int64, _ cluster: TestCluster) {
-        let origin: Int64 = 1_700_000_000_000_000_000 - 1_000_000_000
-        let time = WallTime(nanoseconds: origin + cluster.now.nanoseconds + seconds * 1_000_000_000)
-        cluster.hosts[node].state.setCivil(time, now: cluster.now)
-    }
-
     private func sendHeartbeats(_ count: Int, on node: Int, _ cluster: TestCluster) throws {
         for _ in 0..<count {
             cluster.run(for: .seconds(5))
@@ -48,7 +41,7 @@ import Testing
         let leader = try #require(cluster.leader(of: nil))
         let client = (leader + 1) % 3
         try sendHeartbeats(1, on: client, cluster)
-        setClock(of: isAtLeader ? leader : client, offBy: step, cluster)
+        cluster.setClock(of: isAtLeader ? leader : client, offBy: step)
         try sendHeartbeats(12, on: client, cluster)
         cluster.run(for: .seconds(28))
         #expect(exists(id, cluster))
@@ -64,7 +57,7 @@ import Testing
         cluster.run(for: .seconds(90))
         for node in down {
             cluster.restart(node)
-            setClock(of: node, offBy: 0, cluster)
+            cluster.setClock(of: node, offBy: 0)
         }
         cluster.run(for: .seconds(20))
         try sendHeartbeats(1, on: 0, cluster)
@@ -88,7 +81,7 @@ import Testing
         let token = try #require(cluster.catalog.tokens.keys.first)
         _ = try cluster.change(.revokeToken(token), on: 0).get()
         let leader = try #require(cluster.leader(of: nil))
-        for node in 0..<3 { setClock(of: node, offBy: node == leader ? 3_000_000 : 2_900_000, cluster) }
+        for node in 0..<3 { cluster.setClock(of: node, offBy: node == leader ? 3_000_000 : 2_900_000) }
         try sendHeartbeats(40, on: (leader + 1) % 3, cluster)
         #expect(cluster.catalog.tokens.isEmpty)
         #expect(exists(id, cluster))
@@ -108,7 +101,7 @@ import Testing
             let stat = FileOperation.stat(path: FilePath(base: inode, components: []), followLinks: false)
             return (try? cluster.perform(stat, fresh, on: 0)) != nil
         }
-        setClock(of: 0, offBy: step, cluster)
+        cluster.setClock(of: 0, offBy: step)
         cluster.run(for: .seconds(590))
         #expect(isReadable())
         cluster.run(for: .seconds(800))
@@ -118,7 +111,7 @@ import Testing
     @Test func aStepDoesNotFailTheChangesOfOtherNodes() throws {
         let (cluster, _) = try start()
         try sendHeartbeats(2, on: 1, cluster)
-        setClock(of: 2, offBy: 86_400, cluster)
+        cluster.setClock(of: 2, offBy: 86_400)
         try sendHeartbeats(1, on: 2, cluster)
         try sendHeartbeats(1, on: 1, cluster)
     }
@@ -137,7 +130,7 @@ import Testing
         let make = FileOperation.makeDirectory(path: path, mode: 0o755, parents: false)
         let request = cluster.begin(on: remote) { .operation($0, first, make, payload: nil, deadline: deadline) }
         try #require(cluster.run(for: .seconds(20)) { cluster.hosts[leader].state.namespace(of: id)?.statistics.inodes == 2 })
-        setClock(of: leader, offBy: 86_400, cluster)
+        cluster.setClock(of: leader, offBy: 86_400)
         _ = try cluster.perform(.remove(path: path, recursive: false), second, on: other)
         cluster.fail(leader)
         let reply = cluster.wait(request, on: remote)

@@ -51,6 +51,8 @@ enum MessageSamples {
             .answer(CallID(10), .notLeader(nil)), .answer(CallID(11), .failed(failure)),
             .answer(CallID(12), .lacking([SHA256.hash([1]), SHA256.hash([2])])),
             .tellingCall(CallID(13), .compound(compound, stamp)),
+            .expiringCall(CallID(14), .compound(compound, stamp), expiry: WallTime(nanoseconds: 15), isTimed: true),
+            .answer(CallID(14), .expired(WallTime(nanoseconds: 16))),
             .tellingAnswer(
                 CallID(13), .compound([.done]),
                 [

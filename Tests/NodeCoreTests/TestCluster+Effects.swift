@@ -33,7 +33,8 @@ extension TestCluster {
                     case .call(_, .compound(let compound, _)) where compound.requests.contains(where: \.isOfVersionThree):
                         faults.append("node \(node + 1) asks an older program for what it does not know: \(compound.requests)")
                     case .raft, .call, .answer: break
-                    case .tellingCall, .tellingAnswer: faults.append("node \(node + 1) sends what an older program can not read")
+                    case .tellingCall, .tellingAnswer, .expiringCall:
+                        faults.append("node \(node + 1) sends what an older program can not read")
                     }
                 }
                 let payload = attachment.flatMap { buffer -> Payload? in
@@ -43,7 +44,8 @@ extension TestCluster {
                     }
                     return hosts[target].insert(bytes)
                 }
-                post(.message(from: NodeID(UInt64(node) + 1), decoded, attachment: payload), to: target, after: delay(node, target))
+                let event = Event.message(from: NodeID(UInt64(node) + 1), decoded, attachment: payload)
+                if stalls(node, target) { stalled.append((target, event)) } else { post(event, to: target, after: delay(node, target)) }
             case .gossip(let to, let packet):
                 guard let target = hosts.indices.first(where: { Self.gossip($0) == to }), !cut(node, target) else { continue }
                 post(.gossip(from: Self.gossip(node), packet), to: target, after: delay(node, target))

@@ -105,6 +105,9 @@ final class TestCluster {
     private let adjust: (inout NodeSettings) -> Void
     /// Pairs of nodes (by index) that cannot reach each other.
     var cut: (Int, Int) -> Bool = { _, _ in false }
+    /// Links whose messages wait in `stalled`, as on a TCP connection during a short partition.
+    var stalls: (Int, Int) -> Bool = { _, _ in false }
+    var stalled: [(node: Int, event: Event)] = []
     /// Nodes that no content comes to, though everything else does.
     var isStarved: (Int) -> Bool = { _ in false }
     /// Time that a node takes to answer a fetch, beside the way.
@@ -199,7 +202,21 @@ final class TestCluster {
         return NodeState(
             settings: settings, cluster: config, member: member, seeds: regionOf.indices.filter { $0 != index }.map(Self.peer),
             restored: restored, seed: seed &* 1_000 &+ UInt64(index) &+ run &* 1_000_003, now: now,
-            civil: WallTime(nanoseconds: 1_700_000_000_000_000_000))
+            civil: wallTime)
+    }
+
+    private var wallTime: WallTime { WallTime(nanoseconds: 1_700_000_000_000_000_000 - 1_000_000_000 + now.nanoseconds) }
+
+    /// Sets a node's wall clock to the true time plus `seconds`.
+    func setClock(of node: Int, offBy seconds: Int64) {
+        hosts[node].state.setCivil(WallTime(nanoseconds: wallTime.nanoseconds + seconds * 1_000_000_000), now: now)
+    }
+
+    /// Ends all stalls, and delivers the messages that have waited.
+    func releaseStalled() {
+        stalls = { _, _ in false }
+        for (node, event) in stalled { post(event, to: node, after: .zero) }
+        stalled = []
     }
 
     /// Begins, now and after every restart.

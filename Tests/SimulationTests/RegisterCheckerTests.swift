@@ -28,6 +28,23 @@ import Testing
         #expect(!isLinearizable([lost, operation(.read, 1, 50, 60), operation(.read, nil, 70, 80)]))
     }
 
+    @Test func whatHasExpiredPrecedesLaterChanges() {
+        func expiring(_ kind: RegisterOperation.Kind, _ value: UInt64?, at expiry: Int64) -> RegisterOperation {
+            var lost = operation(kind, value, 0, nil)
+            lost.expiry = expiry
+            return lost
+        }
+        let (write, read) = (operation(.write, 2, 50, 60), operation(.read, 1, 70, 80))
+        #expect(!isLinearizable([expiring(.write, 1, at: 40), write, read]))
+        #expect(isLinearizable([expiring(.write, 1, at: 55), write, read]))
+        // An entry that was appended in time can be committed after a read.
+        #expect(isLinearizable([expiring(.write, 1, at: 40), operation(.read, nil, 50, 60), read]))
+        // The removal that expires first must explain the first absence.
+        let absences = [operation(.write, 1, 0, 10), operation(.read, nil, 20, 30), write, operation(.read, nil, 70, 80)]
+        #expect(isLinearizable([expiring(.remove, nil, at: 40), expiring(.remove, nil, at: 90)] + absences))
+        #expect(!isLinearizable([expiring(.remove, nil, at: 40), expiring(.remove, nil, at: 45)] + absences))
+    }
+
     @Test func filesAreMadeAndRemovedOnce() {
         let made = operation(.createNew, 1, 0, 10)
         #expect(!isLinearizable([made, operation(.createNew, 2, 20, 30)]))

@@ -42,6 +42,7 @@ struct ClusterRun {
         self.scenario = scenario
         self.seed = seed
         world = World(scenario.options, seed: seed, mutant: mutant, storage: storage, sink: sink)
+        world.callsExpireOnTime = scenario.options.driftPPM <= 1_000 && !scenario.faults.contains { $0.fault.defeatsExpiry }
         world.residency = scenario.regions.map {
             let scope = RegionScope(stored: $0.stored, onDemand: $0.onDemand)
             return Residency(place: $0.filesystem, replicasPerRegion: $0.replicasPerRegion, firstScope: scope, scopes: [scope])

@@ -39,7 +39,7 @@ extension Event {
         case .changeCatalog: 4
         case .abandoned: 5
         case .message(_, .raft, _): 6
-        case .message(_, .call, _), .message(_, .tellingCall, _): 7
+        case .message(_, .call, _), .message(_, .tellingCall, _), .message(_, .expiringCall, _): 7
         case .message(_, .answer, _), .message(_, .tellingAnswer, _): 8
         case .peerConnected: 9
         case .peerLost, .disowned: 10
@@ -82,7 +82,8 @@ extension Event {
     var summary: String {
         switch self {
         case .message(let from, .raft(let batch), _): "raft from \(from), \(batch.items.count) messages"
-        case .message(let from, .call(let id, let call), _): "call \(id.rawValue) from \(from): \(call)".shortened
+        case .message(let from, .call(let id, let call), _), .message(let from, .expiringCall(let id, let call, _, _), _):
+            "call \(id.rawValue) from \(from): \(call)".shortened
         case .message(let from, .answer(let id, let answer), _): "answer \(id.rawValue) from \(from): \(answer)".shortened
         case .gossip(let from, let packet): "gossip from \(from.port): \(packet.value.body)".shortened
         case .syncRequest(_, let payload): "sync from \(payload.sender)"

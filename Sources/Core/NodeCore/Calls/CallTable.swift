@@ -30,6 +30,24 @@ struct OutgoingCall {
     var sentAt = Instant.zero
     /// What was sent last, in bytes.
     var sentBytes: UInt64 = 0
+    /// The wall clock of a node that has refused the call as expired, when its refusal arrived.
+    var peerClock: (node: NodeID, time: WallTime, at: Instant)?
+
+    var isChange: Bool {
+        switch body {
+        case .propose: true
+        case .compound(_, let stamp, _): stamp != nil
+        // A clone only fills its target, and its proposals are calls of their own.
+        case .awaitApplied, .bring, .content, .clone: false
+        }
+    }
+
+    /// The deadline on the wall clock of `node`. That clock is assumed to show `civil` now, unless the node has reported its time.
+    func expiry(at node: NodeID, now: Instant, civil: WallTime) -> WallTime {
+        let (time, at) = if let peerClock, peerClock.node == node { (peerClock.time, peerClock.at) } else { (civil, now) }
+        // A peer's time is not trusted to be in range.
+        return WallTime(nanoseconds: time.nanoseconds &+ (deadline - at).inNanoseconds)
+    }
 
     /// It may be answered after some seconds and nothing is amiss.
     var isPatient: Bool {
@@ -116,6 +134,14 @@ struct CallTable {
         let isImmediate = leader != nil && call.attempts <= 2
         reschedule(id, at: isImmediate ? now : now + .milliseconds(50))
         return isImmediate
+    }
+
+    /// Handles the answer that the call had expired when it reached `node`, whose clock showed `time`. The call is still pending, so that
+    /// clock is ahead of this node's. It is resent with an expiry on that clock.
+    mutating func expired(_ id: CallID, at node: NodeID, time: WallTime, now: Instant) {
+        guard pending[id]?.destination == node else { return }
+        _ = pending.update(id) { $0.peerClock = (node, time, now) }
+        unsent.append(id)
     }
 
     /// Resends the group's calls that have no destination, then those that went to another node than `leader`.

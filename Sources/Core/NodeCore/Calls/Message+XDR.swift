@@ -12,6 +12,8 @@ extension Message {
     static let birthVersion: UInt32 = 4
     /// Programs that speak it know the share reservations of NFS clients, and delegations of those of 4.0.
     static let sharingVersion: UInt32 = 4
+    /// The first version with calls that expire.
+    package static let expiryVersion: UInt32 = 6
 
     /// The first version of the wire that has it: older programs can not read it.
     package var firstVersion: UInt32 {
@@ -19,6 +21,7 @@ extension Message {
         case .answer(_, .compound(let results)) where results.contains(where: \.tellsBirth),
             .tellingAnswer(_, .compound(let results), _) where results.contains(where: \.tellsBirth):
             Self.birthVersion
+        case .expiringCall, .answer(_, .expired): Self.expiryVersion
         case .raft, .call, .answer: 2
         case .tellingCall, .tellingAnswer: Self.tellingVersion
         }
@@ -48,6 +51,12 @@ extension Message: XDRCodable {
             writer.write(id.rawValue)
             writer.write(answer)
             writer.write(told)
+        case .expiringCall(let id, let call, let expiry, let isTimed):
+            writer.write(UInt32(6))
+            writer.write(id.rawValue)
+            writer.write(call)
+            writer.write(expiry)
+            writer.write(isTimed)
         }
     }
 
@@ -58,6 +67,8 @@ extension Message: XDRCodable {
         case 3: self = .answer(CallID(try reader.uint64()), try reader.value())
         case 4: self = .tellingCall(CallID(try reader.uint64()), try reader.value())
         case 5: self = .tellingAnswer(CallID(try reader.uint64()), try reader.value(), try reader.array(limit: TimePart.limit))
+        case 6:
+            self = .expiringCall(CallID(try reader.uint64()), try reader.value(), expiry: try reader.value(), isTimed: try reader.bool())
         case let other: throw .badValue(what: "message", value: UInt64(other))
         }
     }
@@ -151,6 +162,9 @@ extension Answer: XDRCodable {
         case .references(let page):
             writer.write(UInt32(8))
             writer.write(page)
+        case .expired(let time):
+            writer.write(UInt32(9))
+            writer.write(time)
         case .lacking(let chunks):
             writer.write(UInt32(6))
             writer.write(chunks)
@@ -167,6 +181,7 @@ extension Answer: XDRCodable {
         case 6: self = .lacking(try reader.array(limit: ContentRequest.chunkLimit))
         case 7: self = .gathered(wideAreaBytes: try reader.uint64())
         case 8: self = .references(try reader.value())
+        case 9: self = .expired(try reader.value())
         case let other: throw .badValue(what: "answer", value: UInt64(other))
         }
     }

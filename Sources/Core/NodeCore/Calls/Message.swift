@@ -16,6 +16,8 @@ package enum Message: Sendable {
     /// A call whose answer is to say where its time went, and such an answer.
     indirect case tellingCall(CallID, Call)
     indirect case tellingAnswer(CallID, Answer, [TimePart])
+    /// A change that the receiver must not propose once its wall clock has reached `expiry`, because the caller has given up by then.
+    indirect case expiringCall(CallID, Call, expiry: WallTime, isTimed: Bool)
 }
 
 /// Unique within the caller's run.
@@ -70,5 +72,7 @@ package enum Answer: Sendable {
     case references(ReferencePage)
     /// Ask the other one; nil where nobody is known to lead.
     case notLeader(NodeID?)
+    /// The call arrived after its expiry. Carries the receiver's time, because the clocks may differ.
+    case expired(WallTime)
     case failed(FileFailure)
 }

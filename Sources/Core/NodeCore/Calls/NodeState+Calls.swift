@@ -43,7 +43,8 @@ extension NodeState {
     }
 
     private mutating func transmit(_ id: CallID, into effects: inout [Effect]) {
-        guard var call = calls.pending[id] else { return }
+        // The sweep that removes an overdue call may not have run yet.
+        guard var call = calls.pending[id], now < call.deadline else { return }
         call.attempts += 1
         guard let destination = destination(of: call) else {
             call.due = now + .milliseconds(50)
@@ -73,7 +74,10 @@ extension NodeState {
             attachment = payload
         }
         isTold = isTold && tellsTimes(destination)
-        let message: Message = isTold ? .tellingCall(id, body) : .call(id, body)
+        var message: Message = isTold ? .tellingCall(id, body) : .call(id, body)
+        if call.isChange, speaks(Message.expiryVersion, with: destination) {
+            message = .expiringCall(id, body, expiry: call.expiry(at: destination, now: now, civil: civil), isTimed: isTold)
+        }
         if isWideArea(destination) {
             call.sentBytes += UInt64(message.xdrBytes.count) + UInt64(attachment?.length ?? 0)
         }
@@ -165,6 +169,7 @@ extension NodeState {
             }
             if calls.refused(id, by: from, leader: leader, now: now) { transmit(id, into: &effects) }
             return
+        case .expired(let time): return calls.expired(id, at: from, time: time, now: now)
         case .compound, .applied, .done, .lacking, .gathered, .references, .failed: break
         }
         calls.remove(id)
@@ -186,7 +191,7 @@ extension NodeState {
         case .references(let page): resolve(call.token, .computed(page), cost: cost, wait: wait)
         case .lacking(let chunks): resolve(call.token, .missing(chunks), cost: cost, wait: wait)
         case .failed(let failure): resolve(call.token, .failed(failure), cost: cost, wait: wait)
-        case .notLeader: break
+        case .notLeader, .expired: break
         }
     }
 
@@ -202,31 +207,40 @@ extension NodeState {
         case .tellingAnswer(let id, let answer, let told):
             received(answer, to: id, from: from, attachment: attachment, told: told, into: &effects)
         case .tellingCall(let id, let call): serve(id, call, from: from, attachment: attachment, isTold: true, into: &effects)
+        case .expiringCall(let id, let call, let expiry, let isTimed):
+            let (left, overflow) = expiry.nanoseconds.subtractingReportingOverflow(civil.nanoseconds)
+            let deadline = now + min(.nanoseconds(overflow ? 0 : max(left, 0)), .seconds(86_400))
+            serve(id, call, from: from, attachment: attachment, isTold: isTimed, deadline: deadline, into: &effects)
         }
     }
 
     private mutating func serveLocally(_ id: CallID, _ call: OutgoingCall, into effects: inout [Effect]) {
+        let deadline = call.isChange ? call.deadline : nil
         switch call.body {
         case .propose(let envelope):
             serve(
-                id, .propose(call.group, envelope: envelope), from: settings.id, attachment: nil, isTold: call.isTold, into: &effects)
+                id, .propose(call.group, envelope: envelope), from: settings.id, attachment: nil, isTold: call.isTold, deadline: deadline,
+                into: &effects)
         case .awaitApplied(let index):
             serve(id, .awaitApplied(call.group, index: index), from: settings.id, attachment: nil, into: &effects)
         case .clone(let order): serve(id, .clone(order), from: settings.id, attachment: nil, into: &effects)
         case .compound(let compound, let stamp, let payload):
-            serve(id, .compound(compound, stamp), from: settings.id, attachment: payload, isTold: call.isTold, into: &effects)
+            serve(
+                id, .compound(compound, stamp), from: settings.id, attachment: payload, isTold: call.isTold, deadline: deadline,
+                into: &effects)
         case .content(let request): serve(id, .content(call.group, request), from: settings.id, attachment: nil, into: &effects)
         case .bring(let chunks): serve(id, .bring(call.group, chunks), from: settings.id, attachment: nil, into: &effects)
         }
     }
 
-    /// `isTold`: the answer is to say where its time went.
+    /// `isTold`: the answer is to say where its time went. A change is not proposed from `deadline` on.
     private mutating func serve(
-        _ id: CallID, _ call: Call, from: NodeID, attachment: Payload?, isTold: Bool = false, into effects: inout [Effect]
+        _ id: CallID, _ call: Call, from: NodeID, attachment: Payload?, isTold: Bool = false, deadline: Instant? = nil,
+        into effects: inout [Effect]
     ) {
         switch call {
         case .propose(let group, let envelope):
-            propose(group, envelope, answering: .call(from, id, since: isTold ? now : nil), into: &effects)
+            propose(group, envelope, answering: .call(from, id, since: isTold ? now : nil), before: deadline, into: &effects)
         case .compound(let compound, let stamp):
             // A call that is sent again while it is being executed is answered when that ends; one that
             // was answered gets the same answer (RFC 8881 §2.10.6.1, the reply cache).
@@ -247,8 +261,14 @@ extension NodeState {
                 answer(id, to: from, .notLeader(groups.with(group) { $0.leader } ?? nil), into: &effects)
                 return
             }
+            let deadline = min(deadline ?? .distantFuture, now + .seconds(60))
+            guard now < deadline else {
+                if let attachment, from != settings.id { effects.append(.dropBuffer(attachment.buffer)) }
+                return answer(id, to: from, .expired(civil), into: &effects)
+            }
             incoming.begin(key)
-            begin(.compound(from: from, id, compound, stamp, attachment), deadline: now + .seconds(60), isTold: isTold, into: &effects)
+            // Its proposals are calls with this deadline.
+            begin(.compound(from: from, id, compound, stamp, attachment), deadline: deadline, isTold: isTold, into: &effects)
         case .awaitApplied(let group, let index):
             guard groups.contains(group) else {
                 answer(
@@ -303,6 +323,7 @@ extension NodeState {
         if case .compound(let results) = answer, !speaks(Message.birthVersion, with: node) {
             answer = .compound(results.map(\.withoutBirth))
         }
+        if case .expired = answer, !speaks(Message.expiryVersion, with: node) { answer = .notLeader(nil) }
         let message: Message = told.flatMap { tellsTimes(node) ? .tellingAnswer(id, answer, $0) : nil } ?? .answer(id, answer)
         var lane: Lane = attachment == nil ? .control : .bulk
         // The result of a large commit must not delay heartbeats.

@@ -53,6 +53,7 @@ struct PendingInspection {
     let group: GroupID
     let envelope: [UInt8]
     let who: ProposalTable.Proposer
+    let deadline: Instant?
 }
 
 extension NodeState {
@@ -65,7 +66,9 @@ extension NodeState {
 
     // MARK: Inspecting
 
-    mutating func beginInspection(of envelope: [UInt8], for id: GroupID, by who: ProposalTable.Proposer, into effects: inout [Effect]) {
+    mutating func beginInspection(
+        of envelope: [UInt8], for id: GroupID, by who: ProposalTable.Proposer, before deadline: Instant?, into effects: inout [Effect]
+    ) {
         // A call is resent while its answer is outstanding. Each copy in the log would be decoded and answered again.
         let waiting = groupHost.inspections.values.map(\.who) + (groups.with(id) { $0.proposals.proposers } ?? [])
         guard !waiting.contains(where: who.isSameCall) else { return }
@@ -73,7 +76,7 @@ extension NodeState {
             return answerProposer(who, .notLeader(nil), into: &effects)
         }
         let token = requests.makeToken()
-        groupHost.inspections[token] = PendingInspection(group: id, envelope: envelope, who: who)
+        groupHost.inspections[token] = PendingInspection(group: id, envelope: envelope, who: who, deadline: deadline)
         effects.append(
             .job(token) {
                 do throws(UndecodableEntry) { _ = try machine.value.inspect(envelope) } catch { return .inspected(error) }
@@ -87,6 +90,7 @@ extension NodeState {
         guard groups.with(id, { $0.isLeader }) == true else {
             return answerProposer(pending.who, .notLeader(groups.with(id) { $0.leader } ?? nil), into: &effects)
         }
+        if let deadline = pending.deadline, deadline <= now { return answerProposer(pending.who, .expired(civil), into: &effects) }
         if let error { return answerProposer(pending.who, refusal(of: error, for: id), into: &effects) }
         appendProposal(pending.envelope, to: id, answering: pending.who, into: &effects)
     }

@@ -154,6 +154,11 @@ extension NodeState {
             }
             // Writes to a stage count too: a second one would be counted twice.
             incoming.finish(key, results, isChange: stamp != nil || payload != nil)
+            if stamp != nil, case .failure(let failure) = outcome, failure.code == .timedOut {
+                // The caller's own timeout is due as well. If it is not, the caller resends the call and gets these results.
+                if let attachment = progress.attachment { effects.append(.dropBuffer(attachment.buffer)) }
+                return
+            }
             answer(call, to: from, .compound(results), attachment: progress.attachment, telling: progress.account?.parts, into: &effects)
         case .clone(let from, let call, _):
             incoming.forget(ServedCall(node: from, call: call))

@@ -154,6 +154,8 @@ struct RegisterOperation: Hashable {
     let began: Int64
     /// Nil where no answer came: it may happen at any time after it began, or never.
     let ended: Int64?
+    /// If no answer came: it cannot happen after a change that began later than this.
+    var expiry = Int64.max
 
     init(kind: Kind, value: UInt64?, began: Int64, ended: Int64?) {
         self.kind = kind

@@ -18,7 +18,7 @@ package struct RegisterChecker {
     struct State: Hashable {
         /// 0: no file.
         var value: UInt64 = 0
-        /// Which of those without an answer have happened, by their numbers, in order.
+        /// Which of those without an answer have happened or expired, by their numbers, in order.
         var happened: [Int] = []
     }
 

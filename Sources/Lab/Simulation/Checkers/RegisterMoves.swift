@@ -33,19 +33,31 @@ enum RegisterMoves {
         by moment: Int64
     ) -> RegisterChecker.State? {
         if isPossible(operation, state.value) {
-            return way == 0 ? .init(value: value(after: operation, state.value), happened: state.happened) : nil
+            guard way == 0 else { return nil }
+            return .init(value: value(after: operation, state.value), happened: expiring(unanswered, by: operation, state.happened))
         }
         let ways = enabling(operation, state, unanswered.filter { $0.operation.began <= moment && !state.happened.contains($0.number) })
         guard way < ways.count else { return nil }
         let before = ways[way].last.map { value(after: $0.operation, state.value) } ?? state.value
-        return .init(value: value(after: operation, before), happened: (state.happened + ways[way].map(\.number)).sorted())
+        let happened = (state.happened + ways[way].map(\.number)).sorted()
+        return .init(value: value(after: operation, before), happened: expiring(unanswered, by: operation, happened))
+    }
+
+    /// Adds the unanswered operations that can no longer follow `operation`.
+    private static func expiring(_ unanswered: [Unanswered], by operation: RegisterOperation, _ happened: [Int]) -> [Int] {
+        guard !changesNothing(operation) else { return happened }
+        let expired = unanswered.filter { $0.operation.expiry < operation.began && !happened.contains($0.number) }
+        return expired.isEmpty ? happened : (happened + expired.map(\.number)).sorted()
     }
 
     private typealias Unanswered = RegisterChecker.Unanswered
 
     /// Of two equal ones that began at different times the later is used up: the earlier can do all that it could.
+    /// One that expires sooner takes precedence.
     private static func latest(_ all: [Unanswered], _ isWanted: (RegisterOperation) -> Bool) -> Unanswered? {
-        all.filter { isWanted($0.operation) }.max { ($0.operation.began, $0.number) < ($1.operation.began, $1.number) }
+        all.filter { isWanted($0.operation) }.max {
+            ($1.operation.expiry, $0.operation.began, $0.number) < ($0.operation.expiry, $1.operation.began, $1.number)
+        }
     }
 
     private static func enabling(_ operation: RegisterOperation, _ state: RegisterChecker.State, _ free: [Unanswered]) -> [[Unanswered]] {

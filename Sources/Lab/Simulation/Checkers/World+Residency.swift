@@ -32,7 +32,9 @@ extension World {
         switch effect {
         case .pushChunks(let chunks, _, _, group): residency?.chunks.formUnion(chunks.map(\.id))
         case .sendSnapshot(group, let to, _): requireResidency("a snapshot", on: Self.index(of: to))
-        case .send(let to, _, .call(_, .propose(group, _)), _): requireResidency("a proposal", on: Self.index(of: to))
+        case .send(let to, _, .call(_, .propose(group, _)), _), .send(let to, _, .tellingCall(_, .propose(group, _)), _),
+            .send(let to, _, .expiringCall(_, .propose(group, _), _, _), _):
+            requireResidency("a proposal", on: Self.index(of: to))
         case .send(let to, _, .raft(let batch), _):
             for item in batch.items where item.group == group {
                 if case .append(let append) = item.message, !append.entries.isEmpty {

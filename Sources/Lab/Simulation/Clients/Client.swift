@@ -94,6 +94,8 @@ struct Job {
     var tag: UInt64 = 0
     var length: UInt64 = 0
     var began: Int64 = 0
+    /// When its latest request times out.
+    var deadline = Int64.max
     var step = 0
     var handle = HandleID(0)
     var size: UInt64 = 0

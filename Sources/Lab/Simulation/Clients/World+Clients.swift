@@ -101,6 +101,7 @@ extension World {
         }
         let range = clients[index].plan.deadlineMilliseconds
         let limit = Int64(range.lowerBound + clients[index].chance.below(range.count)) * 1_000_000
+        clients[index].job?.deadline = now + limit
         issue(index, limit: limit) { request, deadline in .operation(request, session, asked, payload: payload, deadline: deadline) }
     }
 

@@ -148,7 +148,10 @@ extension World {
         switch filesystems[place].kind {
         case .nfs:
             guard isUnknown, job.isPublishing else { return }
-            histories.register(place, job.file, RegisterOperation(job, ended: nil, .success))
+            var operation = RegisterOperation(job, ended: nil, .success)
+            // The margin covers the drift of clocks.
+            if callsExpireOnTime, job.deadline != .max { operation.expiry = job.deadline + 100_000_000 }
+            histories.register(place, job.file, operation)
         case .volume:
             if case .tag(_, let version) = job.kind { clients[index].tag.unanswered.append(version) }
             guard case .commit = job.kind else { return }

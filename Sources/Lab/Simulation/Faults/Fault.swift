@@ -54,6 +54,16 @@ package enum Fault: Hashable, Sendable {
 }
 
 extension Fault {
+    /// Whether a change can be executed after its timeout once this has happened.
+    var defeatsExpiry: Bool {
+        switch self {
+        case .stepClock, .driftClock: true
+        case .upgrade(_, _, let newest, _): newest < Message.expiryVersion
+        case .atLeader(_, let fault, _, _): fault.defeatsExpiry
+        default: false
+        }
+    }
+
     /// The same, on the machine for which `Fault.leader` stood.
     func placed(on node: Int) -> Fault {
         func rest(_ nodes: [Int]) -> [Int] { nodes == [Self.leader] ? [node] : nodes.filter { $0 != node } }

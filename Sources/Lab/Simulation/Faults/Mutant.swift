@@ -97,6 +97,8 @@ package enum Mutant: String, CaseIterable, Sendable {
     case commitNotSaved = "commit-not-saved"
     /// A clone onto fewer nodes than its source counts their corrupt copies.
     case cloneUnverified = "clone-unverified"
+    /// A change is executed although it reaches the leader after its timeout.
+    case callsNeverExpire = "calls-never-expire"
 
     /// Most alter the stand-in for disks, or were pinned with it.
     package var needsStandIn: Bool { self != .marksLost }
@@ -115,7 +117,7 @@ package enum Mutant: String, CaseIterable, Sendable {
             .remoteReferencesIgnored, .failedListingIgnored, .drainWithoutContent, .copiesNotRead, .lossesUnreported:
             .content
         case .readWithoutConfirmation, .leaseWithoutBound, .leaseWithoutDrift, .lockShared, .sharedBesideExclusive, .unlockIgnored,
-            .renameInTwo:
+            .renameInTwo, .callsNeverExpire:
             .linearizability
         case .snapshotWithoutLastEntry, .commitAlone, .ackBeforeAppend: .convergence
         case .snapshotCutsLog, .holesInLog: .format
@@ -139,6 +141,7 @@ package enum Mutant: String, CaseIterable, Sendable {
     func altered(_ message: Message) -> Message {
         switch (self, message) {
         case (.proposalWithoutStamp, _): return message.withoutStamp
+        case (.callsNeverExpire, .expiringCall(let id, let call, _, let isTimed)): return isTimed ? .tellingCall(id, call) : .call(id, call)
         case (.ackBeforeAppend, .raft(var batch)), (.voteForShorterLog, .raft(var batch)):
             for place in batch.items.indices { batch.items[place].message = altered(batch.items[place].message) }
             return .raft(batch)

@@ -15,7 +15,7 @@ extension Message {
         case .answer(_, .compound(let results)): results.reduce(80) { $0 + $1.approximateBytes }
         case .answer(_, .applied(_, let result)): Int64(80 + result.count)
         case .answer: 80
-        case .tellingCall(let id, let call): Message.call(id, call).approximateBytes
+        case .tellingCall(let id, let call), .expiringCall(let id, let call, _, _): Message.call(id, call).approximateBytes
         case .tellingAnswer(let id, let answer, let told): Message.answer(id, answer).approximateBytes + Int64(40 * told.count)
         }
     }
@@ -31,6 +31,7 @@ extension Message {
         return switch self {
         case .call(let id, let call): .call(id, bare(call))
         case .tellingCall(let id, let call): .tellingCall(id, bare(call))
+        case .expiringCall(let id, let call, let expiry, let isTimed): .expiringCall(id, bare(call), expiry: expiry, isTimed: isTimed)
         default: self
         }
     }

@@ -58,6 +58,8 @@ struct World {
     /// Makes disks with the storage's own code. Most mutants of the world keep the stand-in.
     let makeStorage: WorldStorageMaker?
     var usesRealStorage: Bool { options.storage == .real && mutant?.needsStandIn != true }
+    /// Throughout the run, the wall clocks agree and every program knows calls that expire.
+    var callsExpireOnTime = false
     var now: Int64 = 0
     var heap = EventHeap<Action>()
     var chance: SeededGenerator
