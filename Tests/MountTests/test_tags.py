@@ -26,7 +26,7 @@ def test_a_tag_is_created_moved_and_deleted(cluster, volume):
     tag("prod", "--at", first, "--if-at", second)
     assert volume.api("GET", f"{volume.url}/tags/prod").json()["revision"] > listed[-1]["revision"]
     tag("1.0", "--delete")
-    assert_refused(tag("1.0", "--delete", check=False), "1.0")
+    assert_refused(tag("1.0", "--delete", check=False), "volume tag '1.0'")
     assert volume.tags() == {"canary": first, "prod": first}
     assert volume.versions()[-1] == second
 

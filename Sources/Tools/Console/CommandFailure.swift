@@ -23,7 +23,10 @@ package struct CommandFailure: Error, CustomStringConvertible {
     }
 
     package init(_ failure: FileFailure, _ operation: String? = nil) {
-        self.init(operation ?? failure.operation, failure.object, failure.cause, hint: failure.hint)
+        // Avoids "volume tag tag 'x'".
+        let repeatsNoun = operation?.hasSuffix(" tag") == true && failure.object.hasPrefix("tag '")
+        let object = repeatsNoun ? String(failure.object.dropFirst(4)) : failure.object
+        self.init(operation ?? failure.operation, object, failure.cause, hint: failure.hint)
         code = failure.code
         speakOfTheCommandLine()
         switch failure.code {
