@@ -48,6 +48,8 @@ final class FakeNode: NodeService {
         var isUnavailable = 0
         /// It cannot reach the catalog's leader.
         var isCutOff = false
+        /// How long it takes to open a session.
+        var openingTime = Duration.zero
         var waits: [NodeStatus.Wait] = []
         /// Bytes of windows being read and written now, and the most there ever were.
         var held = 0
@@ -79,7 +81,9 @@ final class FakeNode: NodeService {
     func failNext(_ count: Int) { state.withLock { $0.isUnavailable = count } }
 
     func openSession(_ filesystem: FilesystemID, options: SessionOptions, within: Duration?) async throws(FileFailure) -> SessionID {
-        try state.withLock { state throws(FileFailure) in
+        let delay = state.withLock { $0.openingTime }
+        if delay > .zero { try? await Task.sleep(for: delay) }
+        return try state.withLock { state throws(FileFailure) in
             if state.isCutOff, state.catalog.filesystems[filesystem] == nil {
                 throw FileFailure(.timedOut, operation: "open session", object: filesystem.description, cause: "no leader answers")
             }

@@ -29,6 +29,8 @@ package struct ServerSession: FileSession {
     package let id: SessionID
     /// The bound of each operation.
     package var within: Duration?
+    /// If set, it bounds all operations together, in place of `within`.
+    package var deadline: ContinuousClock.Instant?
 
     package init(_ server: any SessionServer, id: SessionID, within: Duration? = nil) {
         self.server = server
@@ -37,7 +39,14 @@ package struct ServerSession: FileSession {
     }
 
     package func perform(_ operation: FileOperation, payload: ByteBuffer?) async throws(FileFailure) -> FileReply {
-        try await server.perform(operation, session: id, payload: payload, within: within)
+        let bound = try deadline?.timeLeft(for: operation.name, operation.object) ?? within
+        return try await server.perform(operation, session: id, payload: payload, within: bound)
+    }
+
+    package func ending(at deadline: ContinuousClock.Instant) -> ServerSession {
+        var session = self
+        session.deadline = deadline
+        return session
     }
 
     package func close() async { await server.closeSession(id, within: within) }
@@ -52,5 +61,18 @@ package struct ServerSession: FileSession {
             await close()
             throw error
         }
+    }
+}
+
+extension ContinuousClock.Instant {
+    /// The time until this deadline. Fails once it has passed, so that no change begins after its client has given up.
+    package func timeLeft(for operation: String, _ object: @autoclosure () -> String) throws(FileFailure) -> Duration {
+        let left = self - ContinuousClock.now
+        guard left > .zero else {
+            throw FileFailure(
+                .timedOut, operation: operation, object: object(), cause: "earlier steps of the request used up its time",
+                hint: "see `atoll status`, and check before retrying")
+        }
+        return left
     }
 }

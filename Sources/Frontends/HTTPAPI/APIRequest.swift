@@ -15,6 +15,17 @@ struct APIRequest: Sendable {
     let query: [(name: Substring, value: Substring)]
     /// How long the node may take.
     let within: Duration
+    var start = ContinuousClock.now
+
+    /// No change may begin after this: the client has given up, and may have made others.
+    var deadline: ContinuousClock.Instant { start + within }
+
+    /// The same request with its full time again, for undoing a step after a failure.
+    var restarted: APIRequest {
+        var request = self
+        request.start = .now
+        return request
+    }
 
     /// The bearer token, which the responder has verified.
     var token: String { String(request.headers[.authorization]?.split(separator: " ", maxSplits: 1).last ?? "") }

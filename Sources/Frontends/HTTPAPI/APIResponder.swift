@@ -121,7 +121,8 @@ struct APIResponder: HTTPResponder {
             guard let principal else { return Self.unauthorized(request) }
             if route.access == .admin, !principal.isAdmin { throw Principal.denied(request.method.rawValue, String(path.prefix(200))) }
             let matched = APIRequest(
-                request: request, principal: principal, parameters: parameters, query: query, within: try Self.timeout(of: request))
+                request: request, principal: principal, parameters: parameters, query: query, within: try Self.timeout(of: request),
+                start: started)
             return try await forwarder.serve(matched, route, on: service, audit: RequestAudit.current)
         }
     }

@@ -1,5 +1,6 @@
 package import Catalog
 package import FileAPI
+internal import FileService
 internal import HTTPTypes
 internal import Hummingbird
 internal import NodeAPI
@@ -31,7 +32,7 @@ extension APIRoutes {
     func change(_ action: CatalogAction, _ request: APIRequest) async throws(FileFailure) -> CatalogOutcome {
         RequestAudit.current?.note(action)
         let command = CatalogCommand(at: WallTime.now(), by: request.principal.label, action: action)
-        let result = try await service.change(command, within: request.within)
+        let result = try await service.change(command, within: request.deadline.timeLeft(for: action.operation, "catalog"))
         do throws(CatalogError) {
             return try result.get()
         } catch {

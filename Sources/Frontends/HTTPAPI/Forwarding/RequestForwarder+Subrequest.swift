@@ -20,7 +20,7 @@ extension RequestForwarder {
         func copy() -> APIRequest {
             APIRequest(
                 request: Request(head: request.request.head, body: RequestBody(buffer: body)), principal: request.principal,
-                parameters: request.parameters, query: request.query, within: request.within)
+                parameters: request.parameters, query: request.query, within: request.within, start: request.start)
         }
         if let forwarded = try await response(to: copy(), route) {
             guard forwarded.status == .notFound, await service.quota(of: try request.filesystemID()) != nil else {

@@ -2,6 +2,7 @@ internal import APIClient
 internal import APISchema
 internal import AsyncHTTPClient
 internal import FileAPI
+internal import FileService
 internal import HTTPTypes
 internal import Hummingbird
 internal import NIOCore
@@ -136,6 +137,10 @@ struct RequestForwarder: Sendable {
             copy.body = body
             for field in request.request.headers where !Self.hopHeaders.contains(field.name.canonicalName) {
                 copy.headers.add(name: field.name.canonicalName, value: field.value)
+            }
+            if request.request.method != .get, request.request.method != .head {
+                let left = try request.deadline.timeLeft(for: method, "node")
+                copy.headers.replaceOrAdd(name: APIHeader.timeout, value: String(max(1, left.inNanoseconds / 1_000_000)))
             }
             let headers = request.request.headers
             if let client = (request.hops > 0 ? headers[.atollForwardedFor] : nil) ?? headers[.atollPeer] {

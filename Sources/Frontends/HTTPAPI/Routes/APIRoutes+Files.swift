@@ -96,7 +96,9 @@ extension APIRoutes {
             readOnly: readOnly, version: asked, userID: try request.owner("user_id"), groupID: try request.owner("group_id"),
             idleLimit: .seconds(120), attributeCache: .zero)
         (options.expectedFile, options.warms) = (file, warms)
-        return (try await service.recentSession(on: record.id, options: options, within: request.within), record.id, true)
+        let session = try await service.recentSession(on: record.id, options: options, within: request.within)
+        // A transfer takes as long as its client needs.
+        return (request.request.method == .delete ? session.ending(at: request.deadline) : session, record.id, true)
     }
 
     private func deleteFile(_ request: APIRequest) async throws -> Response {

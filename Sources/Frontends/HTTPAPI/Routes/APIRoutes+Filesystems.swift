@@ -77,7 +77,7 @@ extension APIRoutes {
         } catch {
             // The name and the quota are in different logs, so the rename is undone by hand.
             if let name = before.name, after.name != name {
-                _ = try? await releaseName(.renameFilesystem(.id(before.id), to: name), request)
+                _ = try? await releaseName(.renameFilesystem(.id(before.id), to: name), request.restarted)
             }
             throw error
         }
@@ -94,7 +94,7 @@ extension APIRoutes {
             do {
                 try await setRemainingLimits(json, of: record.id, request)
             } catch {
-                _ = try? await releaseName(.deleteFilesystem(.id(record.id), allowMissing: true), request)
+                _ = try? await releaseName(.deleteFilesystem(.id(record.id), allowMissing: true), request.restarted)
                 throw error
             }
         }
@@ -127,7 +127,7 @@ extension APIRoutes {
                 try await session.perform(.clone(into: made.id, version: version))
                 try await setRemainingLimits(json, of: made.id, request)
             } catch {
-                _ = try? await releaseName(.deleteFilesystem(.id(made.id), allowMissing: true), request)
+                _ = try? await releaseName(.deleteFilesystem(.id(made.id), allowMissing: true), request.restarted)
                 throw error
             }
             var report = FilesystemReport(made)

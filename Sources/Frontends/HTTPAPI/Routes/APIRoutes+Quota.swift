@@ -49,7 +49,8 @@ extension APIRoutes {
 
     func changeSettings(_ operation: FileOperation, of id: FilesystemID, _ request: APIRequest) async throws {
         try await SettingsLock.holding(id, within: request.within) {
-            _ = try await service.session(on: id, within: request.within).closing { try await $0.perform(operation) }
+            let session = try await service.session(on: id, within: request.within).ending(at: request.deadline)
+            _ = try await session.closing { try await $0.perform(operation) }
         }
     }
 

@@ -54,7 +54,8 @@ extension APIRoutes {
         let isDryRun = try json.bool("dry_run")
         if isDryRun { RequestAudit.current?.note(detail: "dry run") }
         // Opening the session brings the local replica up to date for the estimate.
-        return try await service.session(on: volume.id, within: request.within).closing { session async throws -> Response in
+        let session = try await service.session(on: volume.id, within: request.within).ending(at: request.deadline)
+        return try await session.closing { session async throws -> Response in
             guard let removed = await service.estimate(rule, of: volume.id, at: WallTime.now()) else { throw Self.noReplica(of: volume.id) }
             if !isDryRun { try await session.perform(.prune(rule)) }
             return .json(PruneReport(removed: removed, isDryRun: isDryRun))

@@ -68,7 +68,7 @@ extension APIRoutes {
     }
 
     private func versions(_ request: APIRequest, write: Bool = false) async throws -> VolumeVersions {
-        try VolumeVersions(of: try await record(request, write: write).id, on: service, within: request.within)
+        try VolumeVersions(of: try await record(request, write: write).id, on: service, until: request.deadline)
     }
 
     /// The number of a version that a request names. The caller has checked the right to read `volume`.
@@ -76,7 +76,8 @@ extension APIRoutes {
         switch reference {
         case nil: nil
         case .number(let version)?: version
-        case .tag(let name)?: try await VolumeVersions(of: volume, on: service, within: request.within).tag(name, mayBeStale: false).version
+        case .tag(let name)?:
+            try await VolumeVersions(of: volume, on: service, until: request.deadline).tag(name, mayBeStale: false).version
         }
     }
 
@@ -102,7 +103,7 @@ extension APIRoutes {
         guard milliseconds <= 25_000 else { throw JSON.invalid("wait_ms", "must be at most 25,000") }
         guard after != .max else { throw JSON.invalid("after", "must be the cursor of an earlier reply") }
         if let tag, !VersionTag.isValid(name: tag) { throw FileFailure.invalidTag(tag) }
-        let end = ContinuousClock.now + min(.milliseconds(milliseconds), request.within * 5 / 6)
+        let end = min(.now + .milliseconds(milliseconds), request.start + request.within * 5 / 6)
         return .json(
             try await cancelWhenGracefulShutdown { () async throws -> WatchReport in
                 guard let tag else { return try await versions.watch(after: after, until: end) }

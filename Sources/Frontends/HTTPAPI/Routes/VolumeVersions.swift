@@ -10,15 +10,15 @@ struct VolumeVersions: Sendable {
 
     let volume: FilesystemID
     private let service: any NodeService
-    private let within: Duration
+    private let deadline: ContinuousClock.Instant
 
-    init(of volume: FilesystemID, on service: any NodeService, within: Duration) throws {
+    init(of volume: FilesystemID, on service: any NodeService, until deadline: ContinuousClock.Instant) throws {
         guard volume.kind == .volume else {
             throw FileFailure(
                 .wrongKind, operation: "look up versions", object: volume.description, cause: "a network file system has no versions",
                 hint: "name a volume")
         }
-        (self.volume, self.service, self.within) = (volume, service, within)
+        (self.volume, self.service, self.deadline) = (volume, service, deadline)
     }
 
     func tags(mayBeStale: Bool) async throws -> [VersionTag] {
@@ -96,7 +96,8 @@ struct VolumeVersions: Sendable {
     private func perform(_ operation: FileOperation, catchingUp: Bool = false) async throws -> FileValue {
         var options = SessionOptions(readOnly: !operation.isChange)
         options.catchesUp = catchingUp
-        let session = try await service.session(on: volume, options: options, within: within)
+        let within = try deadline.timeLeft(for: operation.name, operation.object)
+        let session = try await service.session(on: volume, options: options, within: within).ending(at: deadline)
         return try await session.closing { session async throws -> FileValue in try await session.perform(operation).value }
     }
 
