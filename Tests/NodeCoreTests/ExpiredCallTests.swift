@@ -30,7 +30,17 @@ import Testing
         try #require(code == .timedOut, "\(String(describing: reply))")
     }
 
-    private func stall(_ cluster: TestCluster) { cluster.stalls = { [remote] from, _ in from == remote } }
+    /// As `timeOut`, in a partition that begins when the remote node sends the change, after any lookups.
+    private func timeOutInTransit(_ cluster: TestCluster, _ make: (RequestID, Instant) -> Event) throws {
+        cluster.stalls = { [remote, unowned cluster] sender, message in
+            switch message {
+            case .expiringCall, .call(_, .propose), .call(_, .compound(_, _?)): sender == remote
+            default: sender == remote && !cluster.stalled.isEmpty
+            }
+        }
+        try timeOut(cluster, on: remote, make)
+        try #require(!cluster.stalled.isEmpty)
+    }
 
     private func heal(_ cluster: TestCluster) {
         cluster.releaseStalled()
@@ -46,9 +56,8 @@ import Testing
     /// An older node sends no expiry, which shows that the deletion does arrive.
     @Test(arguments: [false, true]) func aFileSystemIsNotDeletedLate(isOlder: Bool) throws {
         let (cluster, id) = try start(.nfs, older: isOlder ? [remote] : [])
-        stall(cluster)
         let command = CatalogCommand(at: WallTime(nanoseconds: 0), by: "test", action: .deleteFilesystem(.id(id), allowMissing: false))
-        try timeOut(cluster, on: remote) { .changeCatalog($0, command, deadline: $1) }
+        try timeOutInTransit(cluster) { .changeCatalog($0, command, deadline: $1) }
         heal(cluster)
         #expect((cluster.catalog.filesystems[id]?.isActive == true) == !isOlder)
     }
@@ -57,10 +66,7 @@ import Testing
         let (cluster, id) = try start(.nfs, older: isOlder ? [remote] : [])
         let (near, far) = (try cluster.open(id, on: 0), try cluster.open(id, on: remote))
         try cluster.put([1], as: "file", near, on: 0)
-        // With the name cached, the removal is the first call.
-        _ = try cluster.perform(.stat(path: file, followLinks: false), far, on: remote)
-        stall(cluster)
-        try timeOut(cluster, on: remote) { .operation($0, far, .remove(path: file, recursive: false), payload: nil, deadline: $1) }
+        try timeOutInTransit(cluster) { .operation($0, far, .remove(path: file, recursive: false), payload: nil, deadline: $1) }
         try cluster.put([1, 2], as: "file", near, on: 0)
         heal(cluster)
         #expect(try size(id, cluster) == (isOlder ? nil : 2))
@@ -75,8 +81,7 @@ import Testing
         _ = try cluster.perform(tag, near, on: 0)
         cluster.run(for: .seconds(1))
         let far = try cluster.open(id, on: remote)
-        stall(cluster)
-        try timeOut(cluster, on: remote) {
+        try timeOutInTransit(cluster) {
             .operation($0, far, .versions(.changeTag(TagChange("prod", to: nil))), payload: nil, deadline: $1)
         }
         _ = try cluster.perform(tag, near, on: 0)

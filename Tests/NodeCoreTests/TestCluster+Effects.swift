@@ -45,7 +45,7 @@ extension TestCluster {
                     return hosts[target].insert(bytes)
                 }
                 let event = Event.message(from: NodeID(UInt64(node) + 1), decoded, attachment: payload)
-                if stalls(node, target) { stalled.append((target, event)) } else { post(event, to: target, after: delay(node, target)) }
+                if stalls(node, decoded) { stalled.append((target, event)) } else { post(event, to: target, after: delay(node, target)) }
             case .gossip(let to, let packet):
                 guard let target = hosts.indices.first(where: { Self.gossip($0) == to }), !cut(node, target) else { continue }
                 post(.gossip(from: Self.gossip(node), packet), to: target, after: delay(node, target))

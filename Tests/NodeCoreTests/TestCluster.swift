@@ -105,8 +105,8 @@ final class TestCluster {
     private let adjust: (inout NodeSettings) -> Void
     /// Pairs of nodes (by index) that cannot reach each other.
     var cut: (Int, Int) -> Bool = { _, _ in false }
-    /// Links whose messages wait in `stalled`, as on a TCP connection during a short partition.
-    var stalls: (Int, Int) -> Bool = { _, _ in false }
+    /// Selects, by sender, the messages that wait in `stalled`, as on a TCP connection during a short partition.
+    var stalls: (Int, Message) -> Bool = { _, _ in false }
     var stalled: [(node: Int, event: Event)] = []
     /// Nodes that no content comes to, though everything else does.
     var isStarved: (Int) -> Bool = { _ in false }
