@@ -1,6 +1,8 @@
 import AsyncHTTPClient
 import FileAPI
+import NIOCore
 import NIOHTTP1
+import NIOPosix
 import Primitives
 import Synchronization
 import Testing
@@ -21,9 +23,92 @@ import Testing
         }
     }
 
+    @Test func anUploadIsNotStoredAfterItsClientHasGivenUp() async throws {
+        try await Fixture.run { fixture in
+            let path = "/v1/filesystems/\(try await fixture.nfs())/files/file"
+            fixture.node.state.withLock { $0.openingTime = .milliseconds(100) }
+            let bytes = "application/octet-stream"
+            let late = try await fixture.raw(.PUT, path, body: "late", type: bytes, headers: [("atoll-upload-timeout-ms", "50")])
+            #expect(late.code == "timed_out", "\(late.text)")
+            #expect(try await fixture.raw(.GET, path).status == 404)
+            // The ordinary timeout bounds only each step.
+            _ = try await fixture.raw(.PUT, path, body: "slow", type: bytes, headers: [("atoll-timeout-ms", "50")])
+            #expect(try await fixture.raw(.GET, path).text == "slow")
+        }
+    }
+
+    @Test func aRequestThatArrivesAfterItsExpiryIsRefused() async throws {
+        try await Fixture.run { fixture in
+            let path = "/v1/filesystems/\(try await fixture.volume())"
+            let now = WallTime.now().nanoseconds
+            let late = try await fixture.raw(.DELETE, path, headers: [("atoll-expiry-ns", "\(now)")])
+            #expect(late.code == "timed_out" && late.headers.first(name: "atoll-clock-ns").flatMap { Int64($0) } ?? 0 >= now)
+            #expect(try await fixture.raw(.DELETE, path, headers: [("atoll-expiry-ns", "-1")]).status == 400)
+            #expect(try await fixture.client.filesystems().count == 1)
+            #expect(try await fixture.raw(.DELETE, path, headers: [("atoll-expiry-ns", "\(Int64.max)")]).code == nil)
+            #expect(try await fixture.client.filesystems().isEmpty)
+        }
+    }
+
+    @Test(arguments: [Int64(0), 86_400]) func aForwardedChangeExpiresOnTheReceiversClock(secondsAhead: Int64) async throws {
+        let peer = PeerWithClock(ahead: secondsAhead * 1_000_000_000)
+        let listener = try await peer.listen()
+        defer { listener.close(promise: nil) }
+        let port = try #require(listener.localAddress?.port)
+        try await Fixture.run { fixture in
+            let path = "/v1/filesystems/\(try await fixture.volume())/tags/prod"
+            fixture.node.state.withLock { $0.peerAddress = "127.0.0.1:\(port)" }
+            let answer = try await fixture.raw(.PUT, path, body: "{}", headers: [("atoll-node", "2")])
+            #expect(answer.status == 204, "\(answer.text)")
+        }
+        let accepted = peer.timesLeft.withLock { $0 }.map { (1...30_000_000_000).contains($0) }
+        #expect(accepted == (secondsAhead == 0 ? [true] : [false, true]))
+    }
+
     @Test(arguments: [HTTPMethod.GET, .PUT, .PATCH, .DELETE]) func onlyAChangeThatTimesOutHasAnUnknownOutcome(method: HTTPMethod) {
-        let call = APIClient.Call(method, "/v1/filesystems", object: "file system")
+        let call = APIClient.Call(method, "/v1/filesystems", object: "file system", isRepeatable: true)
         let failure = FileFailure(HTTPClientError.deadlineExceeded, call: call, address: "127.0.0.1:1")
         #expect(failure.code == .timedOut && failure.hint.hasPrefix("outcome unknown") == (method != .GET))
+    }
+}
+
+/// Answers each request with 204, unless it has expired on a clock that is ahead.
+private final class PeerWithClock: ChannelInboundHandler, Sendable {
+    typealias InboundIn = HTTPServerRequestPart
+    typealias OutboundOut = HTTPServerResponsePart
+
+    /// For each request, the nanoseconds until its expiry.
+    let timesLeft = Mutex<[Int64]>([])
+    private let ahead: Int64
+
+    init(ahead: Int64) { self.ahead = ahead }
+
+    func listen() async throws -> any Channel {
+        try await ServerBootstrap(group: MultiThreadedEventLoopGroup.singleton)
+            .childChannelInitializer { channel in
+                channel.eventLoop.makeCompletedFuture {
+                    try channel.pipeline.syncOperations.configureHTTPServerPipeline()
+                    try channel.pipeline.syncOperations.addHandler(self)
+                }
+            }
+            .bind(host: "127.0.0.1", port: 0).get()
+    }
+
+    func channelRead(context: ChannelHandlerContext, data: NIOAny) {
+        let now = WallTime.now().nanoseconds + ahead
+        switch unwrapInboundIn(data) {
+        case .head(let head):
+            let expiry = head.headers.first(name: "atoll-expiry-ns").flatMap { Int64($0) } ?? .max
+            timesLeft.withLock { $0.append(expiry - now) }
+        case .body: break
+        case .end:
+            var reply = HTTPResponseHead(version: .http1_1, status: .noContent)
+            if timesLeft.withLock({ $0.last ?? 0 }) <= 0 {
+                reply.status = .gatewayTimeout
+                reply.headers = ["atoll-clock-ns": "\(now)", "content-length": "0"]
+            }
+            context.write(wrapOutboundOut(.head(reply)), promise: nil)
+            context.writeAndFlush(wrapOutboundOut(.end(nil)), promise: nil)
+        }
     }
 }

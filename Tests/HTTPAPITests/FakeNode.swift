@@ -50,6 +50,8 @@ final class FakeNode: NodeService {
         var isCutOff = false
         /// How long it takes to open a session.
         var openingTime = Duration.zero
+        /// The HTTP address of node 2.
+        var peerAddress: String?
         var waits: [NodeStatus.Wait] = []
         /// Bytes of windows being read and written now, and the most there ever were.
         var held = 0
@@ -179,14 +181,15 @@ final class FakeNode: NodeService {
     }
 
     func status() async -> NodeStatus {
-        NodeStatus(
+        let peer: [(String, String)] = state.withLock { $0.peerAddress }.map { [("http", $0)] } ?? []
+        return NodeStatus(
             node: NodeID(1), region: home, clusterName: "test", version: "0.1", state: "ready", uptime: .seconds(5), dataDirectory: "/data",
             endpoints: [("http", "127.0.0.1:1")],
             members: [
                 .init(id: NodeID(1), region: home, status: "alive", incarnation: 1, roundTrip: nil, endpoints: []),
                 .init(
                     id: NodeID(2), region: RegionID("eu-west-1"), status: "suspect", incarnation: 7, roundTrip: .microseconds(75_500),
-                    endpoints: [("gossip", "127.0.0.1:2")]),
+                    endpoints: [("gossip", "127.0.0.1:2")] + peer),
             ],
             groups: [
                 .init(

@@ -21,6 +21,12 @@ package enum APILimits {
 package enum APIHeader {
     /// Request: how long the node may take, in milliseconds (1 to 600,000; 30,000 without it).
     package static let timeout = "atoll-timeout-ms"
+    /// Request: how long a whole upload may take, in milliseconds. The timeout bounds only each of its steps.
+    package static let uploadTimeout = "atoll-upload-timeout-ms"
+    /// Request: the time on the receiver's wall clock from which it must not make the change, in nanoseconds since 1970.
+    package static let expiry = "atoll-expiry-ns"
+    /// Reply to a request that arrived after its expiry: the node's wall clock.
+    package static let clock = "atoll-clock-ns"
     /// Request: the id of the node that holds the session; any other node forwards the request there.
     package static let node = "atoll-node"
     /// Request: how often nodes have forwarded it.

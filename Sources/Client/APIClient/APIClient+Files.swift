@@ -166,6 +166,7 @@ extension APIClient {
         // Each step at the node is bounded; the stream as a whole may take a day. It can not be sent twice.
         call.timeout = .seconds(120)
         call.deadline = .seconds(86_400)
+        if let timeForNode { call.headers.append((APIHeader.uploadTimeout, "\(max(1, timeForNode.inNanoseconds / 1_000_000))")) }
         let observed = observe(call)
         defer { observed.end() }
         do throws(FileFailure) {

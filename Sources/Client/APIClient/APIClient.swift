@@ -228,9 +228,14 @@ package struct APIClient: Sendable {
     func bound(of call: Call) -> Duration { bound(call.timeout) }
 
     func bound(_ timeout: Duration?) -> Duration {
-        guard let end = options.end else { return timeout ?? options.timeout }
+        timeForNode.map { min($0, .milliseconds(APILimits.timeoutMillisecondsMaximum)) } ?? timeout ?? options.timeout
+    }
+
+    /// Nil unless `options.end` is set.
+    var timeForNode: Duration? {
+        guard let end = options.end else { return nil }
         let left = max(end - .now, .milliseconds(2))
-        return min(left - min(left / 4, .milliseconds(300)), .milliseconds(APILimits.timeoutMillisecondsMaximum))
+        return left - min(left / 4, .milliseconds(300))
     }
 
     func collect(_ response: HTTPClientResponse, _ call: Call) async throws(FileFailure) -> ByteBuffer {

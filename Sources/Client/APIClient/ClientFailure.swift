@@ -21,7 +21,9 @@ extension FileFailure {
         func make(_ code: Code, _ cause: String, hint: String = "") -> FileFailure {
             FileFailure(code, operation: call.method.rawValue, object: call.object, cause: cause, hint: hint)
         }
-        let unknownOutcome = "outcome unknown; see `atoll status`, and check before retrying"
+        // A repeatable POST is a query, or does no harm if it has taken effect.
+        let isHarmless = [.GET, .HEAD].contains(call.method) || call.method == .POST && call.isRepeatable
+        let unanswered = isHarmless ? "see `atoll status`" : "outcome unknown; see `atoll status`, and check before retrying"
         switch error {
         case let failure as FileFailure: self = failure
         case is NeverSent: self = make(.unavailable, "no connection to \(address) for operations", hint: "see `atoll status`" + Self.mark)
@@ -36,12 +38,12 @@ extension FileFailure {
                     hint: "check before retrying: data that arrived in full may have been stored")
                 : make(
                     .timedOut, "\(address) did not answer in time",
-                    hint: call.isRepeatable || call.method == .GET ? "see `atoll status`" : unknownOutcome)
+                    hint: unanswered)
         case let error as HTTPClientError where error == .cancelled: self = make(.timedOut, "cancelled")
         case let error as HTTPClientError where error == .remoteConnectionClosed || error == .uncleanShutdown:
             self = make(
                 .unavailable, "\(address) closed the connection before the response arrived",
-                hint: call.isRepeatable ? "see `atoll status`" : unknownOutcome)
+                hint: unanswered)
         case is NIOConnectionError:
             self = make(
                 .unavailable, "nothing listens at \(address)", hint: "is the cluster up? see `atoll status` and `atoll up`" + Self.mark)
@@ -55,7 +57,7 @@ extension FileFailure {
         case is IOError, is ChannelError, is HTTPParserError, is NIOSSLError, is BoringSSLError:
             self = make(
                 .unavailable, "the connection to \(address) broke before the response arrived",
-                hint: call.isRepeatable ? "see `atoll status`" : unknownOutcome)
+                hint: unanswered)
         case is NIOTooManyBytesError: self = make(.tooLarge, "the response exceeds this client's size limit")
         case is CancellationError: self = make(.timedOut, "cancelled")
         case let error as HTTPClientError: self = make(.ioError, "the exchange with \(address) failed: \(error.shortDescription)")

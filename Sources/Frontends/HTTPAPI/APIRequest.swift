@@ -13,17 +13,16 @@ struct APIRequest: Sendable {
     /// Raw, percent-encoded segments of the path by name.
     let parameters: [String: Substring]
     let query: [(name: Substring, value: Substring)]
+    var time: RequestTime
+
     /// How long the node may take.
-    let within: Duration
-    var start = ContinuousClock.now
+    var within: Duration { time.within }
+    var deadline: ContinuousClock.Instant { time.deadline }
 
-    /// No change may begin after this: the client has given up, and may have made others.
-    var deadline: ContinuousClock.Instant { start + within }
-
-    /// The same request with its full time again, for undoing a step after a failure.
+    /// The same request with its full time again, for completing or undoing a step.
     var restarted: APIRequest {
         var request = self
-        request.start = .now
+        request.time = time.restarted
         return request
     }
 

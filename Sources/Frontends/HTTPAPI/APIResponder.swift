@@ -120,9 +120,9 @@ struct APIResponder: HTTPResponder {
             let request = try admitted.get()
             guard let principal else { return Self.unauthorized(request) }
             if route.access == .admin, !principal.isAdmin { throw Principal.denied(request.method.rawValue, String(path.prefix(200))) }
-            let matched = APIRequest(
-                request: request, principal: principal, parameters: parameters, query: query, within: try Self.timeout(of: request),
-                start: started)
+            let time = try RequestTime(of: request, arrivedAt: started)
+            if let refusal = time.refusal(of: request.method.rawValue) { return refusal }
+            let matched = APIRequest(request: request, principal: principal, parameters: parameters, query: query, time: time)
             return try await forwarder.serve(matched, route, on: service, audit: RequestAudit.current)
         }
     }
@@ -161,13 +161,5 @@ struct APIResponder: HTTPResponder {
             guard let equals = pair.firstIndex(of: "=") else { return (pair, "") }
             return (pair[..<equals], pair[pair.index(after: equals)...])
         }
-    }
-
-    private static func timeout(of request: Request) throws(FileFailure) -> Duration {
-        guard let text = request.headers[.atollTimeout] else { return APILimits.timeout }
-        guard let milliseconds = Int64(text), (1...APILimits.timeoutMillisecondsMaximum).contains(milliseconds) else {
-            throw JSON.invalid(APIHeader.timeout, "must be 1 to \(APILimits.timeoutMillisecondsMaximum) milliseconds")
-        }
-        return .milliseconds(milliseconds)
     }
 }

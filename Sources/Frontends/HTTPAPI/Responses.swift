@@ -6,6 +6,9 @@ internal import NIOCore
 
 extension HTTPField.Name {
     static let atollTimeout = Self(APIHeader.timeout)!
+    static let atollUploadTimeout = Self(APIHeader.uploadTimeout)!
+    static let atollExpiry = Self(APIHeader.expiry)!
+    static let atollClock = Self(APIHeader.clock)!
     static let atollNode = Self(APIHeader.node)!
     static let atollVia = Self(APIHeader.via)!
     static let atollHops = Self(APIHeader.hops)!

@@ -20,7 +20,7 @@ extension RequestForwarder {
         func copy() -> APIRequest {
             APIRequest(
                 request: Request(head: request.request.head, body: RequestBody(buffer: body)), principal: request.principal,
-                parameters: request.parameters, query: request.query, within: request.within, start: request.start)
+                parameters: request.parameters, query: request.query, time: request.time)
         }
         if let forwarded = try await response(to: copy(), route) {
             guard forwarded.status == .notFound, await service.quota(of: try request.filesystemID()) != nil else {
@@ -47,7 +47,7 @@ extension RequestForwarder {
         head.headerFields[.atollHops] = nil
         let subrequest = APIRequest(
             request: Request(head: head, body: RequestBody(buffer: ByteBuffer(string: json))), principal: request.principal,
-            parameters: ["id": id.description[...]], query: query, within: min(within ?? request.within, request.within))
+            parameters: ["id": id.description[...]], query: query, time: request.time.limited(to: within))
         let response = try await serve(subrequest, route, on: service)
         let body = CollectedBody()
         try await response.body.write(body)

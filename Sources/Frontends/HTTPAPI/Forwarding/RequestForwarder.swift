@@ -2,7 +2,6 @@ internal import APIClient
 internal import APISchema
 internal import AsyncHTTPClient
 internal import FileAPI
-internal import FileService
 internal import HTTPTypes
 internal import Hummingbird
 internal import NIOCore
@@ -17,7 +16,7 @@ struct RequestForwarder: Sendable {
     private static let hopHeaders: Set<String> = [
         "connection", "keep-alive", "te", "trailer", "transfer-encoding", "upgrade", "host", "expect", "content-length", APIHeader.node,
         APIHeader.hops, HTTPField.Name.atollTLS.canonicalName, HTTPField.Name.atollPeer.canonicalName,
-        HTTPField.Name.atollForwardedFor.canonicalName,
+        HTTPField.Name.atollForwardedFor.canonicalName, APIHeader.expiry, APIHeader.clock,
     ]
     /// Added to a request's timeout, so that the other node's own error arrives first.
     private static let slack = Duration.seconds(2)
@@ -47,7 +46,9 @@ struct RequestForwarder: Sendable {
         let target = try Self.target(of: request, route)
         let (address, reply): (String, HTTPClientResponse)
         do {
-            (address, reply) = try await send(request, to: addresses.map { ($0, APIAddress.origin($0) + target) })
+            (address, reply) = try await send(
+                request, isUpload: route.method == .put && route.takes == .bytes, to: addresses.map { ($0, APIAddress.origin($0) + target) }
+            )
         } catch let failure as FileFailure {
             guard await router.hasLostSession(of: request) else { throw failure }
             throw FileFailure(
@@ -105,16 +106,18 @@ struct RequestForwarder: Sendable {
     }
 
     /// Uses the first destination that accepts a connection.
-    private func send(_ request: APIRequest, to destinations: [Destination]) async throws -> (String, HTTPClientResponse) {
-        guard request.request.method == .put else {
+    private func send(_ request: APIRequest, isUpload: Bool, to destinations: [Destination]) async throws -> (String, HTTPClientResponse) {
+        guard isUpload else {
             let document = min(try request.number("document_bytes") ?? 0, UInt64(APILimits.batchDocumentBytes))
             let body = try await request.body(limit: Int(APILimits.windowBytes) + Int(document))
-            return try await send(request, body.readableBytes > 0 ? .bytes(body) : nil, destinations, within: request.within + Self.slack)
+            return try await sendBuffered(request, body.readableBytes > 0 ? .bytes(body) : nil, destinations)
         }
         let body = SharedBody(request.request.body)
         let length: HTTPClientRequest.Body.Length = request.declaredLength.map { .known(Int64($0)) } ?? .unknown
         do {
-            let (address, head) = try await send(request, .stream(body, length: length), destinations, within: Self.uploadTimeout)
+            let expiry = request.time.uploadDeadline.map { Self.expiry(of: $0, whenItIs: .now()) }
+            let (address, head) = try await send(
+                request, .stream(body, length: length), destinations, within: Self.uploadTimeout, expiry: expiry)
             // Closing the request's body would fail a response that is still unread.
             var reply = head
             reply.body = .bytes(try await head.body.collect(upTo: APILimits.replyBytes))
@@ -126,7 +129,31 @@ struct RequestForwarder: Sendable {
         }
     }
 
-    private func send(_ request: APIRequest, _ body: HTTPClientRequest.Body?, _ destinations: [Destination], within: Duration) async throws
+    /// A change carries its deadline, because connecting or a partition can delay it.
+    private func sendBuffered(_ request: APIRequest, _ body: HTTPClientRequest.Body?, _ destinations: [Destination]) async throws
+        -> (String, HTTPClientResponse)
+    {
+        let isChange = request.request.method != .get && request.request.method != .head
+        let expiry = isChange ? Self.expiry(of: request.deadline, whenItIs: .now()) : nil
+        let (address, reply) = try await send(request, body, destinations, within: request.within + Self.slack, expiry: expiry)
+        guard let time = reply.headers.first(name: APIHeader.clock).flatMap({ Int64($0) }), .now < request.deadline else {
+            return (address, reply)
+        }
+        // It was refused as expired although time is left, so that node's clock is ahead.
+        let corrected = Self.expiry(of: request.deadline, whenItIs: WallTime(nanoseconds: time))
+        _ = try await reply.body.collect(upTo: APILimits.requestBytes)
+        let same = destinations.filter { $0.address == address }
+        return try await send(request, body, same, within: request.within + Self.slack, expiry: corrected)
+    }
+
+    /// `deadline` on a wall clock that shows `time` now.
+    private static func expiry(of deadline: ContinuousClock.Instant, whenItIs time: WallTime) -> WallTime {
+        WallTime(nanoseconds: time.nanoseconds &+ (deadline - ContinuousClock.now).inNanoseconds)
+    }
+
+    private func send(
+        _ request: APIRequest, _ body: HTTPClientRequest.Body?, _ destinations: [Destination], within: Duration, expiry: WallTime?
+    ) async throws
         -> (String, HTTPClientResponse)
     {
         let method = request.request.method.rawValue
@@ -138,10 +165,7 @@ struct RequestForwarder: Sendable {
             for field in request.request.headers where !Self.hopHeaders.contains(field.name.canonicalName) {
                 copy.headers.add(name: field.name.canonicalName, value: field.value)
             }
-            if request.request.method != .get, request.request.method != .head {
-                let left = try request.deadline.timeLeft(for: method, "node")
-                copy.headers.replaceOrAdd(name: APIHeader.timeout, value: String(max(1, left.inNanoseconds / 1_000_000)))
-            }
+            if let expiry { copy.headers.add(name: APIHeader.expiry, value: String(expiry.nanoseconds)) }
             let headers = request.request.headers
             if let client = (request.hops > 0 ? headers[.atollForwardedFor] : nil) ?? headers[.atollPeer] {
                 copy.headers.add(name: HTTPField.Name.atollForwardedFor.canonicalName, value: client)

@@ -88,7 +88,7 @@ extension APIRoutes {
         if let text = try request.argument("session") {
             guard let number = UInt64(text) else { throw JSON.invalid("session", "must be a session id") }
             try request.principal.requireOwnership(of: SessionID(number))
-            return (ServerSession(service, id: SessionID(number), within: request.within), record.id, false)
+            return (request.bounding(ServerSession(service, id: SessionID(number), within: request.within)), record.id, false)
         }
         let asked: VersionID? =
             if let version { version } else { try await resolve(try request.versionReference(), in: record.id, request) }
@@ -96,9 +96,7 @@ extension APIRoutes {
             readOnly: readOnly, version: asked, userID: try request.owner("user_id"), groupID: try request.owner("group_id"),
             idleLimit: .seconds(120), attributeCache: .zero)
         (options.expectedFile, options.warms) = (file, warms)
-        let session = try await service.recentSession(on: record.id, options: options, within: request.within)
-        // A transfer takes as long as its client needs.
-        return (request.request.method == .delete ? session.ending(at: request.deadline) : session, record.id, true)
+        return (request.bounding(try await service.recentSession(on: record.id, options: options, within: request.within)), record.id, true)
     }
 
     private func deleteFile(_ request: APIRequest) async throws -> Response {
@@ -109,6 +107,16 @@ extension APIRoutes {
             let cost = try await change.session.perform(.remove(path: path, recursive: isRecursive)).cost
             return try await change.finish(commit, bytes: 0, cost: cost)
         }
+    }
+}
+
+extension APIRequest {
+    /// A transfer takes as long as its client needs, unless the client has set a limit.
+    fileprivate func bounding(_ session: ServerSession) -> ServerSession {
+        var session = session
+        if request.method == .delete { session.deadline = deadline }
+        if request.method == .put { session.deadline = time.uploadDeadline }
+        return session
     }
 }
 

@@ -125,7 +125,7 @@ extension APIRoutes {
             let (made, _) = try await makeFilesystem(kind, json, origin: source, request)
             do {
                 try await session.perform(.clone(into: made.id, version: version))
-                try await setRemainingLimits(json, of: made.id, request)
+                try await setRemainingLimits(json, of: made.id, request.restarted)
             } catch {
                 _ = try? await releaseName(.deleteFilesystem(.id(made.id), allowMissing: true), request.restarted)
                 throw error

@@ -26,18 +26,24 @@ extension APIRoutes {
             let session = change.session
             let mustBeNew = !mayReplace || change.checked == ResourceState.missing
             let mode = OpenMode.replace(mode: UInt32(permissions), refuseExisting: mustBeNew)
-            var (handle, _, cost) = try await session.open(path, mode)
+            let (handle, _, opening) = try await session.open(path, mode)
+            var cost = opening
+            // Also after the deadline: a client's own session would keep the handle.
+            func abandon() async {
+                _ = try? await session.ending(at: .now + request.within).perform(.close(handle: handle, abandon: true))
+            }
             let stored: (bytes: UInt64, cost: OperationCost)
             do {
                 stored = try await receive(request, session, handle)
                 try await change.confirm(path)
             } catch {
-                _ = try? await session.perform(.close(handle: handle, abandon: true))
+                await abandon()
                 throw error
             }
             do throws(FileFailure) {
                 cost = try await cost + stored.cost + session.perform(.close(handle: handle, abandon: false)).cost
             } catch {
+                if session.deadline != nil, error.code == .timedOut { await abandon() }
                 guard error.hasLostWritesToNewLeader else { throw error }
                 throw FileFailure(.unavailable, operation: "put", object: path.description, cause: error.cause, hint: "send it again")
             }

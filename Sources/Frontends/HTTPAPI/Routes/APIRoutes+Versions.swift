@@ -103,7 +103,7 @@ extension APIRoutes {
         guard milliseconds <= 25_000 else { throw JSON.invalid("wait_ms", "must be at most 25,000") }
         guard after != .max else { throw JSON.invalid("after", "must be the cursor of an earlier reply") }
         if let tag, !VersionTag.isValid(name: tag) { throw FileFailure.invalidTag(tag) }
-        let end = min(.now + .milliseconds(milliseconds), request.start + request.within * 5 / 6)
+        let end = min(.now + .milliseconds(milliseconds), request.deadline - request.within / 6)
         return .json(
             try await cancelWhenGracefulShutdown { () async throws -> WatchReport in
                 guard let tag else { return try await versions.watch(after: after, until: end) }
