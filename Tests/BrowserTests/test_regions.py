@@ -3,6 +3,7 @@
 import os
 import re
 
+import pytest
 from playwright.sync_api import expect
 
 from clusters import REGIONS
@@ -14,6 +15,7 @@ from http_api import apis
 VIRGINIA, IRELAND, TOKYO = REGIONS
 
 
+@pytest.mark.long
 def test_create_warm_and_exclude_a_region(visitors, cluster, api, name):
     page = visitors.open(cluster, "/storage")
     dialog, panel = page.get_by_role("dialog"), page.get_by_role("tabpanel")

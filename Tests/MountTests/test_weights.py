@@ -16,6 +16,7 @@ def bench(options):
     return [json.loads(line) for line in subprocess.check_output(command, timeout=240).splitlines()]
 
 
+@pytest.mark.long
 def test_saving_a_changed_tenth_sends_about_a_tenth():
     """The chunks at both ends of a changed tensor are sent too, and chunk boundaries vary a little between saves."""
     first, new_files, overwritten = bench("--part delta --nodes 2 --shards 1 --mib 80")

@@ -135,6 +135,7 @@ def test_a_rotation_waits_for_a_node_that_is_down(deploy):
     assert (deployment.authority / "ca.pem").read_text().count("BEGIN") == 2
 
 
+@pytest.mark.long
 def test_the_old_key_goes_only_when_nothing_needs_it_and_never_returns(deploy, tmp_path):
     deployment = secure(deploy())
     [node], own = deployment.nodes, tmp_path / "own"
