@@ -65,6 +65,20 @@ import Testing
         #expect(accepted == (secondsAhead == 0 ? [true] : [false, true]))
     }
 
+    @Test func aForwardedUploadEndsAtItsLimitIfTheReceiverIsSilent() async throws {
+        let listener = try await ServerBootstrap(group: MultiThreadedEventLoopGroup.singleton).bind(host: "127.0.0.1", port: 0).get()
+        defer { listener.close(promise: nil) }
+        let port = try #require(listener.localAddress?.port)
+        try await Fixture.run { fixture in
+            let path = "/v1/filesystems/\(try await fixture.nfs())/files/file"
+            fixture.node.state.withLock { $0.peerAddress = "127.0.0.1:\(port)" }
+            let headers = [("atoll-node", "2"), ("atoll-upload-timeout-ms", "50")]
+            let answer = try await fixture.raw(.PUT, path, body: "content", type: "application/octet-stream", headers: headers)
+            // On a busy machine the connection may not open in that time.
+            #expect(answer.code == "timed_out" || answer.code == "unavailable", "\(answer.text)")
+        }
+    }
+
     @Test(arguments: [HTTPMethod.GET, .PUT, .PATCH, .DELETE]) func onlyAChangeThatTimesOutHasAnUnknownOutcome(method: HTTPMethod) {
         let call = APIClient.Call(method, "/v1/filesystems", object: "file system", isRepeatable: true)
         let failure = FileFailure(HTTPClientError.deadlineExceeded, call: call, address: "127.0.0.1:1")

@@ -116,8 +116,8 @@ struct RequestForwarder: Sendable {
         let length: HTTPClientRequest.Body.Length = request.declaredLength.map { .known(Int64($0)) } ?? .unknown
         do {
             let expiry = request.time.uploadDeadline.map { Self.expiry(of: $0, whenItIs: .now()) }
-            let (address, head) = try await send(
-                request, .stream(body, length: length), destinations, within: Self.uploadTimeout, expiry: expiry)
+            let within = request.time.uploadDeadline.map { $0 - ContinuousClock.now + Self.slack } ?? Self.uploadTimeout
+            let (address, head) = try await send(request, .stream(body, length: length), destinations, within: within, expiry: expiry)
             // Closing the request's body would fail a response that is still unread.
             var reply = head
             reply.body = .bytes(try await head.body.collect(upTo: APILimits.replyBytes))
