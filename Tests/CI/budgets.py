@@ -6,15 +6,15 @@ As a program, prints the phases of `.ci/run` against their budgets. Usage: budge
 
 import sys
 
-#: The aims for the phases of `.ci/run`.
-PHASES = {"packages": 60, "formatting": 30, "lint": 90, "build": 720, "tests": 900, "total": 1800}
+#: The aims for the phases of `.ci/run`. Lint runs beside the build; its phase is the wait that remains.
+PHASES = {"packages": 60, "formatting": 30, "lint": 10, "build": 720, "tests": 900, "total": 1800}
 
 #: The wall-clock time of each job of `make test`, while the other jobs of its stage run too.
 #: Each is about a tenth above what the job takes, so a warning shows growth. Lower it when the job gets faster.
 JOBS = {
     "tidy": 50,
     "sockets": 30,
-    "timed": 80,
+    "timed": 40,
     "kills": 40,
     "test-python": 330,
     "test-s3": 280,
@@ -22,11 +22,11 @@ JOBS = {
     "commands": 360,
     "test-browser": 240,
     "test-operator": 350,
-    "nfs": 210,
+    "nfs": 150,
     "mounts-a-l": 140,
     "mounts-m-z": 170,
-    "compare": 100,
-    "bench": 40,
+    "compare": 70,
+    "bench": 20,
     "losses": 170,
     "threads": 240,
     "docs-check": 80,
