@@ -1,5 +1,6 @@
 """Encrypted buckets and backups, and the reader in docs/examples."""
 
+import contextlib
 import hashlib
 import json
 import os
@@ -48,7 +49,13 @@ def put_marked(files, tmp_path):
 
 
 def download(server, bucket):
-    return {name: server.client.get_object(Bucket=bucket, Key=name)["Body"].read() for name in server.objects(bucket)}
+    """A node that has just started replaces its claim on the prefix, so a listed object can be gone."""
+
+    def attempt():
+        with contextlib.suppress(server.client.exceptions.NoSuchKey):
+            return [{name: server.client.get_object(Bucket=bucket, Key=name)["Body"].read() for name in server.objects(bucket)}]
+
+    return wait_for(attempt)[0]
 
 
 def tree(directory):
