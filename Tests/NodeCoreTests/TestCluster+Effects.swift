@@ -34,7 +34,7 @@ extension TestCluster {
                         faults.append("node \(node + 1) asks an older program for what it does not know: \(compound.requests)")
                     case .raft, .call, .answer: break
                     case .tellingCall, .tellingAnswer, .expiringCall:
-                        faults.append("node \(node + 1) sends what an older program can not read")
+                        faults.append("node \(node + 1) sends a message that an older version cannot decode")
                     }
                 }
                 let payload = attachment.flatMap { buffer -> Payload? in

@@ -91,7 +91,7 @@ extension Processes {
             #expect(result.errors.contains("1000 clients left out"), "\(result.errors)")
         }
 
-        @Test(.long, .enabled(if: LiveMount.obstacle.isEmpty, "mounts can not be had here: \(LiveMount.obstacle)"))
+        @Test(.long, .enabled(if: LiveMount.obstacle.isEmpty, "cannot mount here: \(LiveMount.obstacle)"))
         func mount() throws {
             let sizes =
                 ["--bytes", "1048576", "--stream", "1048576", "--files", "10", "--rounds", "1", "--seconds", "0.02"]

@@ -42,7 +42,7 @@ extension Processes {
             #expect(result.status == 0 && result.output.contains(" injected"), "\(result)")
         }
 
-        @Test(.long, .enabled(if: LiveMount.obstacle.isEmpty, "mounts can not be had here: \(LiveMount.obstacle)"))
+        @Test(.long, .enabled(if: LiveMount.obstacle.isEmpty, "cannot mount here: \(LiveMount.obstacle)"))
         func twoMountsAreConsistentWhileListed() throws {
             let cluster = try LocalCluster.shared(regions: ["a"])
             defer { cluster.end() }
