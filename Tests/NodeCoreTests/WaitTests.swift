@@ -52,7 +52,7 @@ import Testing
         #expect(waits.count == 1)
         #expect(wait.operation == "commit" && wait.object == "volume 'data'" && wait.filesystem == id && wait.session == session)
         #expect(
-            wait.waitsFor.contains("volume 'data' has no known leader; of its voters' regions ap, eu, us only us is alive"), "\(wait)")
+            wait.waitsFor.contains("volume 'data' has no known leader; of its voters' regions (ap, eu, us), only us is alive"), "\(wait)")
         #expect(wait.waited > .seconds(8) && wait.waited < .seconds(10) && wait.waited + wait.left == .seconds(20))
         let said = try #require(failure)
         #expect(said.code == .timedOut && said.object == "volume 'data'")
@@ -110,7 +110,7 @@ import Testing
         let (waits, _) = try look(.stat(path: FilePath("f")!, followLinks: true), session, on: 3, cluster)
         let words = try #require(waits.first).waitsFor
         #expect(words.hasPrefix("the leader of the primary region: "), "\(words)")
-        #expect(words.hasSuffix("of its voters in us node1, node2, node3 none is alive"), "\(words)")
+        #expect(words.hasSuffix("of its voters in us (node1, node2, node3), none is alive"), "\(words)")
         #expect(waits.first?.object == "/f in network file system 'share'")
     }
 

@@ -25,7 +25,7 @@ extension Processes {
             await lonely(cluster, client)
             let commit = try RunningCommand(
                 ["volume", "commit", "data", "--timeout", "20", "--json"], cluster: cluster.directory, in: cluster.folder)
-            let words = "volume 'data' has no known leader; of its voters' regions a, b, c only a is alive"
+            let words = "volume 'data' has no known leader; of its voters' regions (a, b, c), only a is alive"
             let isListed = await LocalCluster.eventually(within: 15) {
                 try await client.waits().contains {
                     $0.operation == "commit" && $0.object == "volume 'data'" && $0.waitsFor.contains(words) && $0.leftSeconds < 20

@@ -134,7 +134,7 @@ extension NodeState {
         return "\(leader); \(voterWords(knownVoters(of: id)))"
     }
 
-    /// `of its voters' regions a, b, c only a is alive`; where all vote in one region, their names.
+    /// `of its voters' regions (a, b, c), only a is alive`; where all vote in one region, their names.
     private func voterWords(_ voters: [NodeID]) -> String {
         guard !voters.isEmpty else { return "its voters are unknown to this node" }
         var regions: [RegionID] = []
@@ -144,21 +144,21 @@ extension NodeState {
             let alive = names.filter { isAlive($0) }
             let place = regions.first.map { " in \($0)" } ?? ""
             let words = Self.list(names.map { name($0) })
-            return "of its voters\(place) \(words) \(Self.share(alive.map { name($0) }, of: names.count))"
+            if names.count == 1 { return "its only voter, \(words)\(place), is \(alive.isEmpty ? "not " : "")alive" }
+            return "of its voters\(place) (\(words)), \(Self.share(alive.map { name($0) }, of: names.count))"
         }
         let alive = regions.compactMap { place -> String? in
             let there = voters.filter { region(of: $0) == place }
             let count = there.count { isAlive($0) }
             return count == 0 ? nil : count == there.count ? place.name : "\(place) (\(count) of \(there.count))"
         }
-        return "of its voters' regions \(Self.list(regions.map(\.name))) \(Self.share(alive, of: regions.count))"
+        return "of its voters' regions (\(Self.list(regions.map(\.name)))), \(Self.share(alive, of: regions.count))"
     }
 
     private static func share(_ alive: [String], of all: Int) -> String {
         switch alive.count {
         case 0: "none is alive"
-        case all where all > 1: "all are alive"
-        case all: "is alive"
+        case all: "all are alive"
         case 1: "only \(alive[0]) is alive"
         default: "only \(list(alive)) are alive"
         }
