@@ -61,8 +61,58 @@ import Testing
             let answer = try await fixture.raw(.PUT, path, body: "{}", headers: [("atoll-node", "2")])
             #expect(answer.status == 204, "\(answer.text)")
         }
-        let accepted = peer.timesLeft.withLock { $0 }.map { (1...30_000_000_000).contains($0) }
-        #expect(accepted == (secondsAhead == 0 ? [true] : [false, true]))
+        #expect(peer.wereInTime == (secondsAhead == 0 ? [true] : [false, true]))
+    }
+
+    @Test func anUploadThatArrivesLateIsRefused() async throws {
+        try await Fixture.run { fixture in
+            let (path, bytes) = ("/v1/filesystems/\(try await fixture.nfs())/files/file", "application/octet-stream")
+            func put(arrivingBy time: Int64) async throws -> String? {
+                try await fixture.raw(.PUT, path, body: "content", type: bytes, headers: [("atoll-arrive-by-ns", "\(time)")]).code
+            }
+            #expect(try await put(arrivingBy: WallTime.now().nanoseconds) == "timed_out")
+            #expect(try await put(arrivingBy: -1) == "invalid")
+            #expect(try await fixture.raw(.GET, path).status == 404)
+            #expect(try await put(arrivingBy: .max) == nil)
+        }
+    }
+
+    /// A streamed body cannot be sent again, so the first upload to a node whose clock is ahead fails.
+    @Test(arguments: [Int64(0), 86_400], [[], ["atoll-upload-timeout-ms"]])
+    func aForwardedUploadHasADeadline(secondsAhead: Int64, limits: [String]) async throws {
+        let peer = PeerWithClock(ahead: secondsAhead * 1_000_000_000)
+        let listener = try await peer.listen()
+        defer { listener.close(promise: nil) }
+        let port = try #require(listener.localAddress?.port)
+        try await Fixture.run { fixture in
+            let path = "/v1/filesystems/\(try await fixture.nfs())/files/file"
+            fixture.node.state.withLock { $0.peerAddress = "127.0.0.1:\(port)" }
+            let headers = [("atoll-node", "2")] + limits.map { ($0, "30000") }
+            for status in [secondsAhead == 0 ? 204 : 504, 204] {
+                let answer = try await fixture.raw(.PUT, path, body: "content", type: "application/octet-stream", headers: headers)
+                #expect(answer.status == status, "\(answer.text)")
+            }
+        }
+        #expect(peer.wereInTime == [secondsAhead == 0, true])
+    }
+
+    @Test(arguments: [Int64(0), 86_400]) func aForwardedOperationHasADeadline(secondsAhead: Int64) async throws {
+        let peer = PeerWithClock(ahead: secondsAhead * 1_000_000_000)
+        let listener = try await peer.listen()
+        defer { listener.close(promise: nil) }
+        let port = try #require(listener.localAddress?.port)
+        try await Fixture.run { fixture in
+            let path = "/v1/filesystems/\(try await fixture.volume())/sessions"
+            fixture.node.state.withLock { $0.peerAddress = "127.0.0.1:\(port)" }
+            try #require(try await fixture.raw(.POST, path, body: "{}", headers: [("atoll-node", "2")]).status == 201)
+            peer.timesLeft.withLock { $0 = [] }
+            peer.ahead.withLock { $0 *= 2 }
+            let client = fixture.streaming()
+            // The peer's empty response is no valid outcome.
+            _ = try? await client.stream(.sync(handle: HandleID(1)), session: SessionID(7))
+            await client.shutdown()
+        }
+        #expect(peer.wereInTime == (secondsAhead == 0 ? [true] : [false, true]))
     }
 
     @Test func aForwardedUploadEndsAtItsLimitIfTheReceiverIsSilent() async throws {
@@ -86,16 +136,20 @@ import Testing
     }
 }
 
-/// Answers each request with 204, unless it has expired on a clock that is ahead.
+/// Opens session 7 and answers other requests with 204, unless they are late on a clock that is ahead.
 private final class PeerWithClock: ChannelInboundHandler, Sendable {
     typealias InboundIn = HTTPServerRequestPart
     typealias OutboundOut = HTTPServerResponsePart
 
     /// For each request, the nanoseconds until its expiry.
     let timesLeft = Mutex<[Int64]>([])
-    private let ahead: Int64
+    let ahead: Mutex<Int64>
+    private let isOpening = Mutex(false)
 
-    init(ahead: Int64) { self.ahead = ahead }
+    init(ahead: Int64) { self.ahead = Mutex(ahead) }
+
+    /// For each request, whether its deadline was within the next 30 seconds.
+    var wereInTime: [Bool] { timesLeft.withLock { $0 }.map { (1...30_000_000_000).contains($0) } }
 
     func listen() async throws -> any Channel {
         try await ServerBootstrap(group: MultiThreadedEventLoopGroup.singleton)
@@ -109,10 +163,12 @@ private final class PeerWithClock: ChannelInboundHandler, Sendable {
     }
 
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
-        let now = WallTime.now().nanoseconds + ahead
+        let now = WallTime.now().nanoseconds + ahead.withLock { $0 }
         switch unwrapInboundIn(data) {
         case .head(let head):
-            let expiry = head.headers.first(name: "atoll-expiry-ns").flatMap { Int64($0) } ?? .max
+            let text = head.headers.first(name: "atoll-expiry-ns") ?? head.headers.first(name: "atoll-arrive-by-ns")
+            let expiry = text.flatMap { Int64($0) } ?? .max
+            isOpening.withLock { $0 = head.uri.hasSuffix("/sessions") }
             timesLeft.withLock { $0.append(expiry - now) }
         case .body: break
         case .end:
@@ -120,8 +176,13 @@ private final class PeerWithClock: ChannelInboundHandler, Sendable {
             if timesLeft.withLock({ $0.last ?? 0 }) <= 0 {
                 reply.status = .gatewayTimeout
                 reply.headers = ["atoll-clock-ns": "\(now)", "content-length": "0"]
+            } else if isOpening.withLock({ $0 }) {
+                reply.status = .created
             }
             context.write(wrapOutboundOut(.head(reply)), promise: nil)
+            if reply.status == .created {
+                context.write(wrapOutboundOut(.body(.byteBuffer(ByteBuffer(string: #"{"session": "7"}"#)))), promise: nil)
+            }
             context.writeAndFlush(wrapOutboundOut(.end(nil)), promise: nil)
         }
     }

@@ -88,6 +88,23 @@ def test_node_without_a_replica_forwards(deploy, monkeypatch, tls):
 
 
 @pytest.mark.long
+def test_relayed_change_that_arrives_late_is_refused(deploy):
+    deployment = deploy(3)
+    primary = deployment.nodes[0]
+    bucket = start(deployment).create("nfs", "data", "--primary", primary.config["node"]["region"])
+    remote = bucket.via(1)
+    remote.put("key", b"kept")
+    primary.process.send_signal(signal.SIGSTOP)
+    with pytest.raises(ReadTimeoutError):
+        remote.using(bucket.gateway.key, read_timeout=1).put("key", b"late")
+    time.sleep(31)
+    primary.process.send_signal(signal.SIGCONT)
+    url, headers = f"http://{primary.address}/metrics", {"Authorization": f"Bearer {deployment.token}"}
+    wait_for(lambda: re.search(r'^atoll_s3_requests_total\S*code="503"\S* 1\b', send("GET", url, headers).text, re.MULTILINE))
+    assert bucket.using(bucket.gateway.key, retries={"total_max_attempts": 8}).get("key") == b"kept"
+
+
+@pytest.mark.long
 def test_virtual_hosts(deploy, monkeypatch):
     deployment = deploy(2)
     gateway = start(deployment, domains=["s3.test"])

@@ -25,7 +25,9 @@ package enum APIHeader {
     package static let uploadTimeout = "atoll-upload-timeout-ms"
     /// Request: the time on the receiver's wall clock from which it must not make the change, in nanoseconds since 1970.
     package static let expiry = "atoll-expiry-ns"
-    /// Reply to a request that arrived after its expiry: the node's wall clock.
+    /// Request: the time on the receiver's wall clock from which it must refuse the request on arrival, in nanoseconds since 1970.
+    package static let arriveBy = "atoll-arrive-by-ns"
+    /// Reply to a request that arrived too late: the node's wall clock.
     package static let clock = "atoll-clock-ns"
     /// Request: the id of the node that holds the session; any other node forwards the request there.
     package static let node = "atoll-node"

@@ -53,6 +53,9 @@ package struct APIClient: Sendable {
     let http: HTTPClient
     let operations: OperationConnections?
     let observer: (any CallObserver)?
+    let clocks: PeerClocks
+    /// Whether each change carries its deadline, as it must when a node sends it for a client.
+    package var sendsDeadlines = false
 
     /// `observer` hears of every call.
     package init(
@@ -68,6 +71,7 @@ package struct APIClient: Sendable {
         self.options = options
         self.trust = trust
         self.observer = observer
+        clocks = PeerClocks()
         var configuration = HTTPClient.Configuration()
         // The TLS handshake takes a second round trip.
         let connectTimeout = options.connectTimeout * (APIAddress.isSecure(address) ? 2 : 1)
@@ -89,7 +93,7 @@ package struct APIClient: Sendable {
 
     private init(address: String, token: String, sharing other: APIClient) {
         (self.address, options, http, operations, observer) = (address, other.options, other.http, nil, nil)
-        (bearer, trust) = (BearerToken(token), other.trust)
+        (bearer, trust, clocks) = (BearerToken(token), other.trust, other.clocks)
     }
 
     /// A client that uses this one's connection pool. It ends with this one and needs no `shutdown`.
@@ -208,8 +212,8 @@ package struct APIClient: Sendable {
         do {
             // The node ends within `timeout`; the slack is for the way there and back.
             let left = options.end.map { $0 - ContinuousClock.now }
-            response = try await http.execute(
-                request, deadline: .now() + .nanoseconds((left ?? call.deadline ?? timeout + .seconds(5)).inNanoseconds))
+            response = try await execute(
+                request, within: left ?? call.deadline ?? timeout + .seconds(5), deadline: sendsDeadlines ? .change(.now + timeout) : nil)
         } catch {
             throw await describeFailure(of: call, error)
         }

@@ -13,6 +13,7 @@ struct RequestTime: Sendable {
     private(set) var within = APILimits.timeout
     private(set) var deadline: ContinuousClock.Instant
     private(set) var uploadDeadline: ContinuousClock.Instant?
+    private var isLate = false
 
     init(of request: Request, arrivedAt start: ContinuousClock.Instant) throws(FileFailure) {
         if let text = request.headers[.atollTimeout] {
@@ -28,17 +29,22 @@ struct RequestTime: Sendable {
             }
             uploadDeadline = start + min(.milliseconds(milliseconds), Self.longest)
         }
-        guard let text = request.headers[.atollExpiry] else { return }
-        guard let expiry = Int64(text), expiry >= 0 else { throw JSON.invalid(APIHeader.expiry, "must be nanoseconds since 1970") }
-        let left = Duration.nanoseconds(expiry) - .nanoseconds(WallTime.now().nanoseconds)
+        if let left = try Self.timeLeft(until: .atollArriveBy, of: request) { isLate = left <= .zero }
+        guard let left = try Self.timeLeft(until: .atollExpiry, of: request) else { return }
         within = min(within, left)
         deadline = min(deadline, .now + left)
         uploadDeadline = min(uploadDeadline ?? start + Self.longest, .now + left)
     }
 
-    /// The response if the request arrived after its expiry. It has this node's time, because the sender's clock may be behind.
+    private static func timeLeft(until header: HTTPField.Name, of request: Request) throws(FileFailure) -> Duration? {
+        guard let text = request.headers[header] else { return nil }
+        guard let time = Int64(text), time >= 0 else { throw JSON.invalid(header.canonicalName, "must be nanoseconds since 1970") }
+        return Duration.nanoseconds(time) - .nanoseconds(WallTime.now().nanoseconds)
+    }
+
+    /// The response if the request arrived too late. It has this node's time, because the sender's clock may be behind.
     func refusal(of operation: String) -> Response? {
-        guard within <= .zero else { return nil }
+        guard isLate || within <= .zero else { return nil }
         var response = Response.failure(
             FileFailure(
                 .timedOut, operation: operation, object: "request", cause: "it reached the node after its timeout",

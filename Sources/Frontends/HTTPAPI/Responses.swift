@@ -8,6 +8,7 @@ extension HTTPField.Name {
     static let atollTimeout = Self(APIHeader.timeout)!
     static let atollUploadTimeout = Self(APIHeader.uploadTimeout)!
     static let atollExpiry = Self(APIHeader.expiry)!
+    static let atollArriveBy = Self(APIHeader.arriveBy)!
     static let atollClock = Self(APIHeader.clock)!
     static let atollNode = Self(APIHeader.node)!
     static let atollVia = Self(APIHeader.via)!

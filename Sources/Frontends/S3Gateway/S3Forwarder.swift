@@ -20,7 +20,7 @@ final class S3Forwarder: Sendable {
     static let virtualHostHeader = "x-amz-atoll-virtual-host"
     /// The status with which a primary region declines a relayed GET of more than one window.
     static let declined = 421
-    private static let hopHeaders: Set<String> = ["connection", "keep-alive", "transfer-encoding", "host"]
+    private static let hopHeaders: Set<String> = ["connection", "keep-alive", "transfer-encoding", "host", APIHeader.clock]
 
     private let service: any NodeService
     private let node: NodeID
@@ -44,6 +44,17 @@ final class S3Forwarder: Sendable {
     }
 
     func shutdown() async { await client.shutdown() }
+
+    /// The response to a relayed change that the network has delayed. Its client may have given up, and changed the object since.
+    static func refusal(of request: S3Request, id: String) -> Reply? {
+        let now = WallTime.now().nanoseconds
+        guard let limit = request.header(APIHeader.arriveBy).flatMap({ Int64($0) }), limit <= now else { return nil }
+        let message =
+            "The request reached the serving node too late, and changed nothing. Retry it, and check that the nodes' clocks agree."
+        var reply = Reply(S3Error(.serviceUnavailable, message), requestID: id)
+        reply[APIHeader.clock] = String(now)
+        return reply
+    }
 
     /// The nodes that can serve all the buckets. Nil if this node can.
     func destinations(for buckets: [FilesystemRecord]) async throws -> [NodeID]? {
@@ -124,8 +135,10 @@ final class S3Forwarder: Sendable {
         let scheme = requiresTLS || acceptsTLS ? "https://" : "http://"
         var request = HTTPClientRequest(url: scheme + address + path)
         fill(&request)
+        let deadline = RelayDeadline.arrival(.now + APILimits.timeout)
         if delays.out > .zero { try await Task.sleep(for: delays.out) }
-        let response = try await client.sharingConnections(address: scheme + address, token: "").relay(request, within: limit)
+        let remote = client.sharingConnections(address: scheme + address, token: "")
+        let response = try await remote.relay(request, within: limit, deadline: deadline)
         if delays.back > .zero { try await Task.sleep(for: delays.back) }
         return response
     }

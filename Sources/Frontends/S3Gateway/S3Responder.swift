@@ -43,9 +43,13 @@ struct S3Responder: Sendable {
             request.address = channel.remoteAddress?.ipAddress
             audit = S3Audit(service: service, request: request)
             let handler = try await admit(request)
-            if awaitsContinue { try await output.writeInformationalHead(HTTPResponse(status: .continue)) }
-            awaitsContinue = false
-            reply = try await handler()
+            if let refusal = S3Forwarder.refusal(of: request, id: id) {
+                reply = refusal
+            } else {
+                if awaitsContinue { try await output.writeInformationalHead(HTTPResponse(status: .continue)) }
+                awaitsContinue = false
+                reply = try await handler()
+            }
         } catch {
             let failure = S3Error(error)
             if failure.code == .internalError { logger.warning("an S3 request failed", metadata: ["id": "\(id)", "error": "\(error)"]) }

@@ -16,7 +16,7 @@ struct RequestForwarder: Sendable {
     private static let hopHeaders: Set<String> = [
         "connection", "keep-alive", "te", "trailer", "transfer-encoding", "upgrade", "host", "expect", "content-length", APIHeader.node,
         APIHeader.hops, HTTPField.Name.atollTLS.canonicalName, HTTPField.Name.atollPeer.canonicalName,
-        HTTPField.Name.atollForwardedFor.canonicalName, APIHeader.expiry, APIHeader.clock,
+        HTTPField.Name.atollForwardedFor.canonicalName, APIHeader.expiry, APIHeader.arriveBy, APIHeader.clock,
     ]
     /// Added to a request's timeout, so that the other node's own error arrives first.
     private static let slack = Duration.seconds(2)
@@ -84,7 +84,8 @@ struct RequestForwarder: Sendable {
         let task = Task { [client] in
             do throws(FileFailure) {
                 let address = try holder.address(for: operation.name, isSecure: isSecure)
-                let remote = client.sharingConnections(address: address, token: token)
+                var remote = client.sharingConnections(address: address, token: token)
+                remote.sendsDeadlines = true
                 then(.success(try await remote.perform(operation, session: session, payload: payload, within: within)))
             } catch {
                 then(.failure(error))
@@ -110,14 +111,16 @@ struct RequestForwarder: Sendable {
         guard isUpload else {
             let document = min(try request.number("document_bytes") ?? 0, UInt64(APILimits.batchDocumentBytes))
             let body = try await request.body(limit: Int(APILimits.windowBytes) + Int(document))
-            return try await sendBuffered(request, body.readableBytes > 0 ? .bytes(body) : nil, destinations)
+            return try await send(
+                request, body.readableBytes > 0 ? .bytes(body) : nil, destinations, within: request.within + Self.slack,
+                deadline: .change(request.deadline))
         }
         let body = SharedBody(request.request.body)
         let length: HTTPClientRequest.Body.Length = request.declaredLength.map { .known(Int64($0)) } ?? .unknown
         do {
-            let expiry = request.time.uploadDeadline.map { Self.expiry(of: $0, whenItIs: .now()) }
+            let deadline = request.time.uploadDeadline.map { RelayDeadline.upload($0) } ?? .arrival(request.deadline)
             let within = request.time.uploadDeadline.map { $0 - ContinuousClock.now + Self.slack } ?? Self.uploadTimeout
-            let (address, head) = try await send(request, .stream(body, length: length), destinations, within: within, expiry: expiry)
+            let (address, head) = try await send(request, .stream(body, length: length), destinations, within: within, deadline: deadline)
             // Closing the request's body would fail a response that is still unread.
             var reply = head
             reply.body = .bytes(try await head.body.collect(upTo: APILimits.replyBytes))
@@ -129,30 +132,8 @@ struct RequestForwarder: Sendable {
         }
     }
 
-    /// A change carries its deadline, because connecting or a partition can delay it.
-    private func sendBuffered(_ request: APIRequest, _ body: HTTPClientRequest.Body?, _ destinations: [Destination]) async throws
-        -> (String, HTTPClientResponse)
-    {
-        let isChange = request.request.method != .get && request.request.method != .head
-        let expiry = isChange ? Self.expiry(of: request.deadline, whenItIs: .now()) : nil
-        let (address, reply) = try await send(request, body, destinations, within: request.within + Self.slack, expiry: expiry)
-        guard let time = reply.headers.first(name: APIHeader.clock).flatMap({ Int64($0) }), .now < request.deadline else {
-            return (address, reply)
-        }
-        // It was refused as expired although time is left, so that node's clock is ahead.
-        let corrected = Self.expiry(of: request.deadline, whenItIs: WallTime(nanoseconds: time))
-        _ = try await reply.body.collect(upTo: APILimits.requestBytes)
-        let same = destinations.filter { $0.address == address }
-        return try await send(request, body, same, within: request.within + Self.slack, expiry: corrected)
-    }
-
-    /// `deadline` on a wall clock that shows `time` now.
-    private static func expiry(of deadline: ContinuousClock.Instant, whenItIs time: WallTime) -> WallTime {
-        WallTime(nanoseconds: time.nanoseconds &+ (deadline - ContinuousClock.now).inNanoseconds)
-    }
-
     private func send(
-        _ request: APIRequest, _ body: HTTPClientRequest.Body?, _ destinations: [Destination], within: Duration, expiry: WallTime?
+        _ request: APIRequest, _ body: HTTPClientRequest.Body?, _ destinations: [Destination], within: Duration, deadline: RelayDeadline
     ) async throws
         -> (String, HTTPClientResponse)
     {
@@ -165,7 +146,6 @@ struct RequestForwarder: Sendable {
             for field in request.request.headers where !Self.hopHeaders.contains(field.name.canonicalName) {
                 copy.headers.add(name: field.name.canonicalName, value: field.value)
             }
-            if let expiry { copy.headers.add(name: APIHeader.expiry, value: String(expiry.nanoseconds)) }
             let headers = request.request.headers
             if let client = (request.hops > 0 ? headers[.atollForwardedFor] : nil) ?? headers[.atollPeer] {
                 copy.headers.add(name: HTTPField.Name.atollForwardedFor.canonicalName, value: client)
@@ -173,9 +153,8 @@ struct RequestForwarder: Sendable {
             copy.headers.add(name: APIHeader.via, value: await router.identity().region.name)
             copy.headers.add(name: APIHeader.hops, value: String(request.hops + 1))
             do throws(FileFailure) {
-                if let reply = try await client.sharingConnections(address: address, token: "").relay(copy, within: within) {
-                    return (address, reply)
-                }
+                let remote = client.sharingConnections(address: address, token: "")
+                if let reply = try await remote.relay(copy, within: within, deadline: deadline) { return (address, reply) }
             } catch {
                 guard error.isAboutTLS else { throw error }
                 refusal = error
