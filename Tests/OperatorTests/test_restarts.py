@@ -1,6 +1,9 @@
 """What nodes serve after a restart or in a new replica, and how they stop."""
 
+import contextlib
+import http.client
 import os
+import signal
 import subprocess
 import time
 
@@ -82,6 +85,25 @@ def test_a_node_stops_during_an_upload_through_it(tmp_path):
             finally:
                 upload.kill()
                 source.kill()
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("kind", ["nfs", "volume"])
+def test_an_upload_does_not_outlast_a_pause_of_its_node(deploy, kind):
+    deployment = deploy().start()
+    node, path = deployment.nodes[0], f"/v1/filesystems/{deployment.json(kind, 'create', 'data')['id']}/files/file"
+    headers = {"Authorization": f"Bearer {deployment.token}", "Content-Length": str(8 * MIB + 1), "atoll-timeout-ms": "5000"}
+    with contextlib.closing(http.client.HTTPConnection(node.address, timeout=60)) as upload:
+        upload.request("PUT", path, os.urandom(8 * MIB), headers)
+        wait_for(lambda: sum(pack.stat().st_size for pack in node.directory.rglob("*.pack")) > MIB)
+        # A write in progress would time out by itself.
+        time.sleep(2)
+        node.process.send_signal(signal.SIGSTOP)
+        upload.send(b"x")
+        time.sleep(6)
+        node.process.send_signal(signal.SIGCONT)
+        assert upload.getresponse().status == 504
+    assert deployment.cli(kind, "get", "data", "/file", "-", check=False).returncode == 1
 
 
 @pytest.mark.long

@@ -1,5 +1,7 @@
 """Crashes, group commit, forwarding, and the settings of the s3 section."""
 
+import contextlib
+import http.client
 import re
 import signal
 import socket
@@ -102,6 +104,32 @@ def test_relayed_change_that_arrives_late_is_refused(deploy):
     url, headers = f"http://{primary.address}/metrics", {"Authorization": f"Bearer {deployment.token}"}
     wait_for(lambda: re.search(r'^atoll_s3_requests_total\S*code="503"\S* 1\b', send("GET", url, headers).text, re.MULTILINE))
     assert bucket.using(bucket.gateway.key, retries={"total_max_attempts": 8}).get("key") == b"kept"
+
+
+@pytest.mark.long
+def test_upload_does_not_outlast_a_pause_of_its_node(deploy):
+    deployment = deploy()
+    gateway, node = start(deployment), deployment.nodes[0]
+    buckets = [gateway.create(kind, kind) for kind in ["volume", "nfs"]]
+    uploads = []
+    for bucket in buckets:
+        bucket.put("key", b"kept")
+        request, _ = bucket.sign("PUT", "key", {"Content-Length": "4"})
+        uploads.append(http.client.HTTPConnection(node.host, 7490, timeout=120))
+        uploads[-1].request("PUT", f"/{bucket.name}/key", b"la", dict(request.headers))
+    url, headers = f"http://{node.address}/metrics", {"Authorization": f"Bearer {deployment.token}"}
+    wait_for(lambda: re.search(r"^atoll_s3_requests_in_flight\S* 2\b", send("GET", url, headers).text, re.MULTILINE))
+    node.process.send_signal(signal.SIGSTOP)
+    for upload in uploads:
+        upload.send(b"te")
+    time.sleep(32)
+    node.process.send_signal(signal.SIGCONT)
+    for bucket, upload in zip(buckets, uploads, strict=True):
+        with contextlib.closing(upload):
+            response = upload.getresponse()
+            assert response.status == 503 and b"paused" in response.read()
+        assert bucket.get("key") == b"kept"
+        bucket.put("key", b"next")
 
 
 @pytest.mark.long

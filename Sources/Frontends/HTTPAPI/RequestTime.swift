@@ -13,6 +13,7 @@ struct RequestTime: Sendable {
     private(set) var within = APILimits.timeout
     private(set) var deadline: ContinuousClock.Instant
     private(set) var uploadDeadline: ContinuousClock.Instant?
+    let pauses: PauseGuard
     private var isLate = false
 
     init(of request: Request, arrivedAt start: ContinuousClock.Instant) throws(FileFailure) {
@@ -23,6 +24,7 @@ struct RequestTime: Sendable {
             within = .milliseconds(milliseconds)
         }
         deadline = start + within
+        pauses = PauseGuard(limit: within)
         if let text = request.headers[.atollUploadTimeout] {
             guard let milliseconds = Int64(text), milliseconds > 0 else {
                 throw JSON.invalid(APIHeader.uploadTimeout, "must be a positive number of milliseconds")

@@ -135,7 +135,8 @@ final class S3Forwarder: Sendable {
         let scheme = requiresTLS || acceptsTLS ? "https://" : "http://"
         var request = HTTPClientRequest(url: scheme + address + path)
         fill(&request)
-        let deadline = RelayDeadline.arrival(.now + APILimits.timeout)
+        let deadline = RelayDeadline.arrival(.now + Tree.timeout)
+        try S3Responder.pauses?.check("relay", "request")
         if delays.out > .zero { try await Task.sleep(for: delays.out) }
         let remote = client.sharingConnections(address: scheme + address, token: "")
         let response = try await remote.relay(request, within: limit, deadline: deadline)

@@ -13,6 +13,9 @@ import Transport
 struct S3Responder: Sendable {
     private typealias Handler = () async throws -> Reply
 
+    /// Of the request that this task serves, if it makes a change.
+    @TaskLocal static var pauses: PauseGuard?
+
     let load: S3Load
     let writer: BucketWriter
     private let service: any NodeService
@@ -35,6 +38,7 @@ struct S3Responder: Sendable {
     func respond(to http: Request, _ output: consuming ResponseWriter, _ channel: any Channel) async throws {
         let id = String(UInt64.random(in: 1 << 60 ... .max), radix: 16, uppercase: true)
         var awaitsContinue = http.headers[.expect]?.lowercased() == "100-continue"
+        let pauses = http.method == .get || http.method == .head ? nil : PauseGuard(limit: Tree.timeout)
         var reply: Reply
         var audit: S3Audit?
         do {
@@ -48,7 +52,7 @@ struct S3Responder: Sendable {
             } else {
                 if awaitsContinue { try await output.writeInformationalHead(HTTPResponse(status: .continue)) }
                 awaitsContinue = false
-                reply = try await handler()
+                reply = try await Self.$pauses.withValue(pauses) { try await handler() }
             }
         } catch {
             let failure = S3Error(error)

@@ -115,8 +115,9 @@ extension APIRequest {
     fileprivate func bounding(_ session: ServerSession) -> ServerSession {
         var session = session
         if request.method == .delete { session.deadline = deadline }
-        if request.method == .put { session.deadline = time.uploadDeadline }
-        return session
+        guard request.method == .put else { return session }
+        session.deadline = time.uploadDeadline
+        return time.pauses.guarding(session)
     }
 }
 

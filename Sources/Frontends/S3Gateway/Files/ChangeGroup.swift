@@ -19,6 +19,8 @@ struct Change: Sendable {
     /// Creates the temporary file at the given path.
     var fill: (@Sendable (Tree, FilePath) async throws -> ObjectRecord)?
     let publish: @Sendable (Tree, _ temporary: FilePath) async throws -> Void
+    /// Of the request, because another task may apply the change.
+    let pauses = S3Responder.pauses
 
     init(publish: @escaping @Sendable (Tree, FilePath) async throws -> Void) { self.publish = publish }
 
@@ -55,6 +57,11 @@ struct ChangeGroup: Sendable {
     func runOnce() async throws -> [Change.Outcome] { try await Tree(bucket, service).closing { try await apply(changes, in: $0) } }
 
     func run() async -> [Change.Outcome] {
+        let oldest = changes.compactMap(\.pauses).min { $0.start < $1.start }
+        return await S3Responder.$pauses.withValue(oldest) { await runUntilDone() }
+    }
+
+    private func runUntilDone() async -> [Change.Outcome] {
         var outcomes = [Change.Outcome?](repeating: nil, count: changes.count)
         var failure = S3Error(.slowDown, "Other clients keep changing the same keys.")
         var conflicts = 0

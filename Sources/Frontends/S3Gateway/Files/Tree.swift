@@ -20,7 +20,7 @@ extension FileAttributes {
 /// A session on a bucket's file system, at its latest state.
 struct Tree: Sendable {
     static let windowBytes = 1 << 20
-    private static let timeout = Duration.seconds(30)
+    static let timeout = Duration.seconds(30)
 
     let bucket: FilesystemID
     let session: ServerSession
@@ -31,7 +31,8 @@ struct Tree: Sendable {
         var options = SessionOptions(readOnly: readOnly, attributeCache: .zero)
         (options.expectedFile, options.asksOnce) = (expecting, true)
         (self.bucket, self.service) = (bucket, service)
-        session = try await service.session(on: bucket, options: options, within: Self.timeout)
+        let opened = try await service.session(on: bucket, options: options, within: Self.timeout)
+        session = S3Responder.pauses?.guarding(opened) ?? opened
     }
 
     func close() async { await session.close() }

@@ -154,6 +154,7 @@ struct Buckets: Sendable {
     private static let needsEnvironment = S3Error(.accessDenied, "Creating or deleting a bucket needs write access to its environment.")
 
     private func change(_ action: CatalogAction) async throws {
+        try S3Responder.pauses?.check("change", "bucket")
         let result = try await service.change(CatalogCommand(at: .now(), by: token.id.description, action: action), within: .seconds(30))
         do { _ = try result.get() } catch { throw FileFailure(error) }
     }
