@@ -3,7 +3,9 @@
 
 # SwiftPM orders compiler flags by hash seed; without this, alternating build and test recompiles
 # everything. For build commands only: the programs themselves must run with random hashing.
-BUILD_ENV := SWIFT_DETERMINISTIC_HASHING=1
+BUILD_ENV = SWIFT_DETERMINISTIC_HASHING=1
+# The compiler is faster with mimalloc on huge pages. The program is not linked with it.
+BUILD_ENV += $(if $(shell ls /usr/lib/*/libmimalloc.so.2 2>/dev/null),LD_PRELOAD=libmimalloc.so.2 MIMALLOC_LARGE_OS_PAGES=1)
 # The commit that `atoll --version` names. Set it when building outside a git checkout.
 COMMIT ?= $(shell git describe --always --dirty --abbrev=7 --exclude='*' 2>/dev/null)
 SCRATCH ?= .build
@@ -27,7 +29,7 @@ DEBUG := --scratch-path $(SCRATCH)/debug $(DEBUG_OPTIONS)
 RELEASE := -c release --scratch-path $(SCRATCH)/release $(BUILD_OPTIONS)
 # What the Swift toolchain needs to run, to fetch the dependencies and to link.
 TOOLCHAIN_PACKAGES := binutils ca-certificates git libc6-dev libcurl4 libncurses6 libstdc++-12-dev libxml2 zlib1g-dev
-PACKAGES := $(TOOLCHAIN_PACKAGES) libsqlite3-dev libzstd-dev libisal-dev libssl-dev libexpat1-dev libfuse3-dev fuse3
+PACKAGES := $(TOOLCHAIN_PACKAGES) libsqlite3-dev libzstd-dev libisal-dev libssl-dev libexpat1-dev libfuse3-dev fuse3 libmimalloc2.0
 # What the tests of NFS use as clients: the kernel's own, in a process, and libnfs. Without them those tests are skipped.
 # And the programs that the tests of mounts use unchanged; one that is missing is named and left out.
 TEST_PACKAGES := user-mode-linux socat kmod nfs-common netbase nfs4-acl-tools iproute2 libnfs-utils curl attr acl gcc git python3 python3-gdbm python3-flufl.lock python3-pip \
@@ -186,7 +188,7 @@ python-environment:
 
 # ruff, mypy --strict and shellcheck on the Python code and its scripts. Installs them if they are missing.
 lint: python-environment
-	./docs/tools/lint.sh $(SCRATCH)/lint
+	./docs/tools/lint.sh $(SCRATCH)/sdk
 	./Tests/CI/lint.sh $(SCRATCH)/sdk
 
 # The SDK's transfers beside the command line's, and the cost of a function call.
@@ -280,6 +282,6 @@ format-check:
 
 clean:
 	[ ! -d $(SCRATCH)/kubernetes ] || ./Tests/Kubernetes/cluster/down.sh $(SCRATCH)/kubernetes
-	rm -rf $(SCRATCH)/debug $(SCRATCH)/release $(SCRATCH)/fuzz $(SCRATCH)/lint $(SCRATCH)/sdk $(SCRATCH)/client \
+	rm -rf $(SCRATCH)/debug $(SCRATCH)/release $(SCRATCH)/fuzz $(SCRATCH)/sdk $(SCRATCH)/client \
 	    $(SCRATCH)/test-logs $(SCRATCH)/dist-roots $(SCRATCH)/container-tools $(SCRATCH)/first-release $(SCRATCH)/promtool \
 	    $(SCRATCH)/s3-tools $(SCRATCH)/kubernetes dist $(DEMO_DIR)

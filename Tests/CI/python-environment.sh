@@ -10,7 +10,8 @@ cd "$(dirname "$0")/../.."
 install() { "$venv/bin/pip" install --quiet --disable-pip-version-check "$@"; }
 wanted=$(cat Tests/CI/requirements.txt docs/tools/requirements.txt docs/examples/requirements.txt Sources/PythonSDK/pyproject.toml)
 if [ "$wanted" != "$(cat "$venv/installed.txt" 2>/dev/null)" ] || ! "$venv/bin/pytest" --version >/dev/null 2>&1; then
-    python3 -m venv --clear "$venv"
+    # Debian's Python is built with profile-guided optimisation, unlike most that come before it in PATH.
+    /usr/bin/python3 -m venv --clear "$venv"
     install -r Tests/CI/requirements.txt -r docs/examples/requirements.txt './Sources/PythonSDK[web,cron,dotenv]'
     printf '%s\n' "$wanted" >"$venv/installed.txt"
 else

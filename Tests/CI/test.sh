@@ -8,5 +8,7 @@ debug=$(./deploy/binary-path.sh "$scratch/debug" debug)
 ATOLL_BINARY=$(realpath "${ATOLL_BINARY:-$debug}")
 ATOLL_NEWER_PYTHON=$(./Tests/CI/newer-python.sh "$scratch/debug/python")
 ATOLL_TEST_BUNDLE=${debug}PackageTests.xctest
+# Swift Testing would otherwise capture a backtrace for every error that is thrown, also inside the simulator.
+export SWT_SWIFT_ERROR_BACKTRACING_ENABLED=0
 export ATOLL_BINARY ATOLL_NEWER_PYTHON ATOLL_TEST_BUNDLE
 exec ./Tests/CI/run_tests.py "$ATOLL_TEST_BUNDLE" "$ATOLL_BINARY" "$scratch" "$@"
