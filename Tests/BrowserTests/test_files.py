@@ -254,6 +254,7 @@ def test_pages_show_every_entry_once(visitors, cluster, api, name):
     expect(names(page)).to_have_text(["many", "new"])
 
 
+@pytest.mark.long
 def test_previews(visitors, cluster, api, name):
     filesystem = api.create(name)
     # The limit cuts the two bytes of "é" apart.
@@ -294,6 +295,7 @@ def test_stored_html_and_svg_never_run(visitors, cluster, api, name):
     assert page.evaluate("() => localStorage.getItem('ran')") is None
 
 
+@pytest.mark.long
 def test_odd_names_list_open_download_and_delete(visitors, cluster, api, name):
     filesystem = api.create(name, "nfs")
     for raw in ODD_NAMES:
@@ -323,6 +325,7 @@ def test_odd_names_list_open_download_and_delete(visitors, cluster, api, name):
     assert read(api, filesystem, b"latin-\xe9\xff/inner") is not None
 
 
+@pytest.mark.long
 def test_links_and_special_files(visitors, cluster, api, name):
     filesystem = api.create(name)
     put(api, filesystem, "real/file", b"content")

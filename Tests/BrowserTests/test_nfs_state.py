@@ -11,6 +11,7 @@ from http_api import apis
 pytestmark = pytest.mark.one_node
 
 
+@pytest.mark.long
 def test_locks_appear_and_disappear(visitors, cluster, api, name):
     filesystem = api.create(name, "nfs")
     put(api, filesystem, "jobs.db", b"rows")

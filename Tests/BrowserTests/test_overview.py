@@ -125,10 +125,9 @@ def test_selecting_a_region_shows_only_its_links(page):
     expect(arcs).to_have_count(3)
 
 
-@pytest.mark.quick_cases(1)
 @pytest.mark.parametrize("viewport", [WIDE, NARROW], ids=["wide", "narrow"])
 @pytest.mark.parametrize("places", [CROWD, UNLOCATED], ids=["twelve", "unlocated"])
-@pytest.mark.long(viewport=WIDE, places=UNLOCATED)
+@pytest.mark.long
 def test_many_regions_stay_legible(open_with_status, places, viewport):
     regions = [{"name": name, "title": None, "latitude": north, "longitude": east} for name, (north, east) in places.items()]
     page = open_with_status(viewport, regions=regions)
@@ -148,6 +147,7 @@ def test_problems_show_commands_as_code_and_names_as_text(open_with_status):
     expect(open_with_status(problems=[]).get_by_text("Nothing needs attention.")).to_be_visible()
 
 
+@pytest.mark.long
 def test_leaders_follow_the_catalog_and_link_to_their_pages(page, world_api, name):
     expect(page.get_by_role("heading", name="No file systems")).to_be_visible()
     url = world_api.create(name)
@@ -169,6 +169,7 @@ def test_scoped_token_sees_only_its_leaders(visitors, world, world_api, name):
         api("DELETE", url)
 
 
+@pytest.mark.long
 def test_slowed_and_cut_links_are_marked(page, world):
     _, second, third = REGIONS
     try:
@@ -183,6 +184,7 @@ def test_slowed_and_cut_links_are_marked(page, world):
     expect(link_cell(page, second, third)).to_have_text(TIME)
 
 
+@pytest.mark.long
 def test_killed_node_needs_attention_until_it_restarts(page, world):
     problem = problems(page, f"Node {THIRD} is down")
     try:
@@ -232,6 +234,7 @@ def test_page_recovers_from_the_loss_of_its_node(page, world, fault, repair):
     expect(page.get_by_text("Cannot load")).to_have_count(0)
 
 
+@pytest.mark.long
 def test_narrow_screen_has_no_overflow(visitors, world):
     page = visitors.open(world, viewport=NARROW)
     for region in REGIONS:

@@ -131,6 +131,7 @@ def test_when_nfs_follows_the_figures_and_precedes_the_details(visit, report):
     assert top < page.locator("details").first.bounding_box()["y"]
 
 
+@pytest.mark.long
 def test_simulation_leads_with_its_timeline(visit, simulation):
     page = visit(simulation)
     assert first_line(page).startswith("Simulated")
@@ -159,14 +160,15 @@ def test_simulation_separates_the_clients_of_a_lost_region(visit, simulation):
     expect(page.locator("#gaps tbody th")).to_have_text(["Clients outside the failed region", "Clients inside the failed region"])
 
 
+@pytest.mark.long
 def test_simulation_separates_the_clients_of_a_partitioned_region(visit, partition):
     page = visit(partition)
     assert {region for _, region in lanes(page, "inside")} == {"eu-west-1"}
     expect(page.locator("header")).to_contain_text("eu-west-1 was partitioned for 10.0 s.")
 
 
-@pytest.mark.quick_cases(1)
 @pytest.mark.parametrize("name", ["report", "simulation"])
+@pytest.mark.long
 def test_details_open_on_click_and_nothing_overflows(visit, request, name):
     page = visit(request.getfixturevalue(name))
     assert page.locator("details").count() > 0

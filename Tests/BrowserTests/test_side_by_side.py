@@ -223,6 +223,7 @@ def test_the_page_moves_before_its_own_region_is_cut_off(visitors, world, nodes)
     assert faults(nodes[SECOND]) == []
 
 
+@pytest.mark.long
 def test_pausing_and_leaving_remove_the_data(visitors, cluster, api, manager, name):
     page = visitors.open(cluster, "/compare", **manager)
     first = probe_app(api, name)

@@ -162,6 +162,7 @@ def test_creates_by_keyboard_alone(visit, api, environment):
     assert [(each["name"], each["kind"], each["region"]) for each in listed(api, environment)] == [("typed", "nfs", "eu-west-1")]
 
 
+@pytest.mark.long
 def test_the_dialog_shows_errors_and_recovers(visit, api, environment):
     api.create("taken", environment=environment)
     page = visit("/storage")
@@ -243,8 +244,8 @@ def test_announces_a_deletion_once(visit, environment):
     expect(page.get_by_text("Deleted <b>old")).to_have_count(0)
 
 
-@pytest.mark.quick_cases(1)
 @pytest.mark.parametrize(("route", "error"), [("filesystems", "Cannot list file systems"), ("usage?*", "Cannot load sizes and health")])
+@pytest.mark.long
 def test_a_failed_request_is_reported_and_retried(visit, api, environment, route, error):
     api.create("data", environment=environment)
     page = visit(f"/storage?environment={environment}")

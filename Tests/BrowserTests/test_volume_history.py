@@ -152,6 +152,7 @@ def test_read_only_token_cannot_roll_back_or_dismiss(visitors, cluster, api, nam
     expect(page.get_by_role("tabpanel").get_by_role("button")).to_have_count(0)
 
 
+@pytest.mark.long
 def test_a_tag_is_moved_and_rolled_back(visitors, cluster, api, name):
     filesystem = api.create(name)
     for content in (b"1", b"2"):

@@ -1,6 +1,7 @@
 import FileAPI
 import Primitives
 import Synchronization
+import TestSupport
 import Testing
 
 @testable import FUSEMount
@@ -18,7 +19,7 @@ import Testing
     }
 
     /// One after the other they would be as many round trips as there are files.
-    @Test(arguments: [600, 5_000, 26_000], Order.allCases) func fewAreAskedForAlone(_ count: Int, _ order: Order) async throws {
+    @Test(arguments: Tier.cases([600, 5_000, 26_000], quick: 2), Order.allCases) func fewAreAskedForAlone(_ count: Int, _ order: Order) async throws {
         let directory = ManyFiles(count)
         let mount = mount(directory)
         var files = directory.files
@@ -107,7 +108,7 @@ import Testing
     }
 
     /// For longer than anything is believed.
-    @Test func pagesAreRenewedAheadOfTheProgram() {
+    @Test(.enabled(if: Tier.isLong, "runs in make test-long")) func pagesAreRenewedAheadOfTheProgram() {
         let directory = ManyFiles(26_000)
         var program = Program(directory)
         program.look(at: directory.files.sorted { $0.name.lexicographicallyPrecedes($1.name) })
@@ -116,7 +117,7 @@ import Testing
     }
 
     /// Too many to be kept: those ahead of the program are.
-    @Test func inTheOrderOfTheListing() {
+    @Test(.enabled(if: Tier.isLong, "runs in make test-long")) func inTheOrderOfTheListing() {
         let directory = ManyFiles(70_000)
         var program = Program(directory)
         program.look(at: directory.files)
@@ -129,7 +130,7 @@ import Testing
     }
 
     /// Where all can not come before the first are too old, the link is not filled with them again and again.
-    @Test func aSlowLink() {
+    @Test(.enabled(if: Tier.isLong, "runs in make test-long")) func aSlowLink() {
         let directory = ManyFiles(26_000)
         var program = Program(directory)
         program.page = 0.6

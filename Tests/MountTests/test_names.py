@@ -18,6 +18,7 @@ def released(volume):
     return volume
 
 
+@pytest.mark.long
 def test_file_commands_take_the_kind(cluster, filesystem, tmp_path):
     kind, name = filesystem.kind, f"{filesystem.kind}/{filesystem.name}"
     (tmp_path / "a").write_text("content")

@@ -126,6 +126,7 @@ def test_a_follower_fetches_only_new_chunks_before_it_moves(cluster, volume, mou
     assert bytes_served(point) == 0
 
 
+@pytest.mark.long
 def test_a_follower_without_passthrough_warms_the_chunk_cache(cluster, volume, cache):
     volume.tag("prod", volume.put({"model": b"small"}))
     point = volume.mount("--follow", "prod", "--warm", "--cache-dir", cache)
@@ -188,6 +189,7 @@ def test_moving_the_tag_ends_the_warming_of_the_version_that_it_leaves(cluster, 
         assert files_in(point) == {"model": b"better"}
 
 
+@pytest.mark.long
 def test_warming_a_mount_obeys_the_timeout(cluster, volume, mount, cache):
     volume.put({"model": random.randbytes(2 * MIB)})
     point = mount()

@@ -24,7 +24,7 @@ def test_readers_that_come_and_go_outlast_a_rename(volume):
         assert content == content[:1] * size != b""
 
     with repeating(read, read):
-        for number in range(scaled(quick=2_000, long=20_000)):
+        for number in range(scaled(quick=700, long=20_000)):
             (point / "draft").write_bytes(bytes([number % 256]) * size)
             (point / "draft").rename(point / "file")
     wait_for(lambda: os.listdir(point) == ["file"])

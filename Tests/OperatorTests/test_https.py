@@ -148,6 +148,7 @@ def test_dashboard_login_and_requests_between_nodes(cluster):
         assert "set-cookie" in browser.get(url(cluster.nodes[1]) + forwarded).headers
 
 
+@pytest.mark.long
 def test_mistakes_get_one_line(cluster, tmp_path):
     node = cluster.nodes[0]
     atoll("ca", "init", tmp_path / "other")

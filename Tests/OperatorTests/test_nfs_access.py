@@ -117,6 +117,7 @@ def start_isolated(deployment):
         ({"tls": "required", "require_certificate": True}, False),
     ],
 )
+@pytest.mark.long
 def test_doctor_warns_about_an_open_export(deploy, settings, is_open):
     deployment = deploy()
     deployment.nodes[0].config["nfs"] = {"host": "0.0.0.0", "port": PORT, **settings}

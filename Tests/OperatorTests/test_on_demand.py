@@ -108,6 +108,7 @@ def test_warming_caches_what_the_region_has_only_until_it_is_collected(volume):
 
 
 @pytest.mark.parametrize(("size", "warns"), [(11 * MIB, False), (13 * MIB, True)])
+@pytest.mark.long
 def test_warming_warns_if_it_nearly_fills_the_cache(volume, capsys, size, warns):
     volume.put("file", size)
     assert ("the cache holds" in volume.world.cli("volume", "warm", "data", node=volume.node).stderr) == warns

@@ -168,6 +168,7 @@ def test_the_wheel_installs_the_program_and_an_sdk_that_prefers_it(scratch, dist
     assert run(*find, env={**variables, "ATOLL_BINARY": str(other)}).stdout.strip() == str(other)
 
 
+@pytest.mark.long
 def test_uninstall_removes_what_install_wrote_and_nothing_else(scratch, source):
     root = scratch / "destdir"
     (root / "opt/x/bin").mkdir(parents=True)
@@ -179,6 +180,7 @@ def test_uninstall_removes_what_install_wrote_and_nothing_else(scratch, source):
     assert files(root) == {"opt/x/bin/other"}
 
 
+@pytest.mark.long
 def test_a_mistake_gets_one_line_and_installs_nothing(source, tmp_path):
     mistakes = {
         "does not exist": [tmp_path / "missing", *source[1:]],
@@ -192,6 +194,7 @@ def test_a_mistake_gets_one_line_and_installs_nothing(source, tmp_path):
         assert not any(tmp_path.iterdir())
 
 
+@pytest.mark.long
 def test_swift_calls_only_what_it_can_import_from_a_newer_libfuse(tmp_path):
     """Swift cannot import function-like macros, into which libfuse turns functions from time to time."""
     require("micromamba", "gcc")

@@ -121,6 +121,7 @@ def test_a_forwarded_session_outlives_the_token_that_opened_it(deploy):
     wait_for(lambda: is_outcome(streamed_stat(deployment, new, session)))
 
 
+@pytest.mark.long
 def test_doctor_fails_a_node_whose_certificate_it_refuses(deploy):
     deployment = deploy(2)
     for node in deployment.nodes:

@@ -236,6 +236,7 @@ def test_cached_names_end_with_a_deleted_volume(cluster, mount):
     wait_for(lambda: not os.path.exists(point / "file"))
 
 
+@pytest.mark.long
 def test_git_finds_nothing_changed_in_a_later_mount(mount):
     def git(point, *arguments):
         command = ["git", "-C", point, "-c", "user.name=Test", "-c", "user.email=test@example.org", *arguments]

@@ -173,6 +173,7 @@ def test_the_admin_token_is_replaced_in_three_steps(deploy):
     assert old not in node.log and new not in node.log and file.stat().st_mode & 0o777 == 0o600
 
 
+@pytest.mark.long
 def test_an_invalid_admin_token_file_is_logged_once_and_changes_nothing(cluster):
     [node], other = cluster.nodes, "another-token-of-enough-length"
     cases = [(f"{other}\nshort\n", 0o600, "16 to 256"), (other, 0o644, "other users"), (f"{other}\n" * 5, 0o600, "more than 4")]

@@ -81,7 +81,7 @@ def mixed(tmp_path):
 
 
 @pytest.mark.parametrize("kind", KINDS)
-@pytest.mark.long(kind="nfs")
+@pytest.mark.long
 def test_small_files_share_requests(single, kind, tmp_path):
     """There are more files than one batch holds."""
     name, root = f"many-{kind}", tmp_path / "tree"

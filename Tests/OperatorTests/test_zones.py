@@ -19,6 +19,7 @@ def zones(deployment):
     return [node.get("zone") for node in deployment.json("node", "list")["nodes"]]
 
 
+@pytest.mark.long
 def test_zone_and_memory_come_from_the_environment_unless_configured(deploy, monkeypatch):
     monkeypatch.setenv("ATOLL_ZONE", "from-environment")
     monkeypatch.setenv("ATOLL_MEMORY_BYTES", str(768 << 20))

@@ -206,7 +206,7 @@ extension Processes {
         }
 
         /// `make demo` but for the building, with one node a region and little to measure.
-        @Test func theDemonstrationEndsWithAReport() async throws {
+        @Test(.long) func theDemonstrationEndsWithAReport() async throws {
             let folder = FileManager.default.temporaryDirectory.appendingPathComponent("atoll-demo-\(UInt64.random(in: 0 ... .max))")
             try FileManager.default.createDirectory(at: folder, withIntermediateDirectories: true)
             defer { try? FileManager.default.removeItem(at: folder) }

@@ -4,7 +4,7 @@ import Testing
 extension Processes {
     /// Network file systems from another region than their own.
     @Suite(.serialized) struct DistanceTests {
-        @Test func usingOneFromAfarIsWarnedAboutOrRefused() async throws {
+        @Test(.long) func usingOneFromAfarIsWarnedAboutOrRefused() async throws {
             let cluster = try LocalCluster.shared(regions: ["a", "b"])
             defer { cluster.end() }
             #expect(cluster.run(["nfs", "create", "share", "--primary", "a"]).status == 0)

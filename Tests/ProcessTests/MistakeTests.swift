@@ -26,7 +26,7 @@ extension Processes {
             }
         }
 
-        @Test func everyVerbRefusesWhatItCanNotDo() throws {
+        @Test(.long) func everyVerbRefusesWhatItCanNotDo() throws {
             let cluster = try LocalCluster(regions: ["a", "b"])
             defer { cluster.end() }
             for verb in [["nfs", "create", "share"], ["volume", "create", "data"], ["volume", "create", "second"]] {
@@ -141,7 +141,7 @@ extension Processes {
             #expect(cluster.run(["nfs", "ls", "share"]).status == 1 && cluster.run(["nfs", "create", "share"]).status == 0)
         }
 
-        @Test func verbsOfTheClusterRefuseWhatTheyDoNotKnow() throws {
+        @Test(.long) func verbsOfTheClusterRefuseWhatTheyDoNotKnow() throws {
             let cluster = try LocalCluster(regions: ["a", "b"])
             defer { cluster.end() }
             let missing = cluster.folder.appendingPathComponent("none").path
@@ -216,7 +216,7 @@ extension Processes {
         }
 
         /// A path is told with its file system, a local one as what it is; each says what to do next.
-        @Test func pathsAreToldWithTheirFileSystems() async throws {
+        @Test(.long) func pathsAreToldWithTheirFileSystems() async throws {
             let cluster = try LocalCluster(regions: ["a"])
             defer { cluster.end() }
             for verb in [["nfs", "create", "share"], ["volume", "create", "data"]] { #expect(cluster.run(verb).status == 0) }

@@ -31,7 +31,7 @@ extension Processes {
 
         @Test(
             .enabled(if: LiveMount.obstacle.isEmpty, "cannot mount here: \(LiveMount.obstacle)"),
-            arguments: [["--kind", "volume"], ["--kind", "volume", "--faults", "1"], ["--kind", "nfs"]])
+            arguments: Tier.cases([["--kind", "volume", "--faults", "1"], ["--kind", "nfs"], ["--kind", "volume"]], quick: 2))
         func aMountPasses(options: [String]) async throws {
             try await withFolder { folder in
                 let words = ["check", "mount", "--threads", "4", "--operations", "\(Self.operations)", "--seed", Self.seed]

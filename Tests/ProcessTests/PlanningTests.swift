@@ -62,7 +62,7 @@ extension Processes {
             return try #require(report[name] as? [String: Any], "\(report.keys)")
         }
 
-        @Test func twoProcessesGiveTheSameRows() async throws {
+        @Test(.long) func twoProcessesGiveTheSameRows() async throws {
             try await inFolder { folder in
                 let arguments = ["--simulated", "--map", "toy", "-w", "shared-cache", "--seed", "3", "--json"]
                 let first = run(arguments, in: folder)
@@ -195,7 +195,7 @@ extension Processes {
             }
         }
 
-        @Test(arguments: [
+        @Test(.long, arguments: [
             (["--sweep", "rtt=1,2,3,4,5,6,7,8,9,10"], "point 2 of 10", "The sweep was interrupted after", "Sweep over rtt"),
             (
                 ["--advise", "--regions", "us-east-1,eu-west-1,ap-northeast-1,sa-east-1,ap-south-1,ap-southeast-2"], "simulating layout 2",

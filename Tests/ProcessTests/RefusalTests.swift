@@ -71,7 +71,7 @@ extension Processes {
         }
 
         /// The file that names a cluster is damaged, or of a newer program: every verb says so, and leaves the nodes alone.
-        @Test func aClusterFileThatIsNoneIsNamed() throws {
+        @Test(.long) func aClusterFileThatIsNoneIsNamed() throws {
             let cluster = try LocalCluster(regions: ["a"])
             defer { cluster.end() }
             let path = cluster.directory + "/cluster.json"

@@ -7,7 +7,7 @@ import Testing
 extension Processes {
     /// The command line against a cluster that it knows by the address of a node only, and in directories that have moved.
     @Suite(.serialized) struct RemoteTests {
-        @Test func theWholeClusterIsSeenThroughOneNode() async throws {
+        @Test(.long) func theWholeClusterIsSeenThroughOneNode() async throws {
             let cluster = try LocalCluster(regions: ["east", "north", "south"], map: "toy")
             defer { cluster.end() }
             let node = cluster.nodes[1]
@@ -107,7 +107,7 @@ extension Processes {
             #expect(LocalCluster.processes(mentioning: moved).isEmpty)
         }
 
-        @Test func aNodeThatCanNotStartDoesNotKeepTheOthers() async throws {
+        @Test(.long) func aNodeThatCanNotStartDoesNotKeepTheOthers() async throws {
             let cluster = try LocalCluster(regions: ["a", "b", "c"])
             defer { cluster.end() }
             #expect(cluster.run(["volume", "create", "data"]).status == 0)

@@ -194,7 +194,7 @@ extension Processes {
             #expect(first != (try hashes(["swarm", "--seed", "35", "--seeds", "4", "--storage", "stand-in"])))
         }
 
-        @Test func theReportShowsTheRun() throws {
+        @Test(.long) func theReportShowsTheRun() throws {
             let folder = FileManager.default.temporaryDirectory.appendingPathComponent("atoll-simulate-\(UInt64.random(in: 0 ... .max))")
             try FileManager.default.createDirectory(at: folder, withIntermediateDirectories: true)
             defer { try? FileManager.default.removeItem(at: folder) }

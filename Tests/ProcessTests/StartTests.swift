@@ -1,4 +1,5 @@
 import Foundation
+import TestSupport
 import Testing
 
 extension Processes {
@@ -25,7 +26,7 @@ extension Processes {
             #expect(share < 60, "\(share) %")
         }
 
-        @Test(arguments: [SIGINT, SIGTERM, SIGHUP, SIGKILL]) func upTakesItsNodesWithIt(signal: Int32) async throws {
+        @Test(arguments: Tier.cases([SIGKILL, SIGINT, SIGTERM, SIGHUP], quick: 2)) func upTakesItsNodesWithIt(signal: Int32) async throws {
             let folder = FileManager.default.temporaryDirectory.appendingPathComponent("atoll-up-\(UInt64.random(in: 0 ... .max))")
             try FileManager.default.createDirectory(at: folder, withIntermediateDirectories: true)
             defer { try? FileManager.default.removeItem(at: folder) }
@@ -46,7 +47,7 @@ extension Processes {
             #expect(LocalCluster.processes(mentioning: directory).isEmpty)
         }
 
-        @Test func upIsInterruptedWhileItStarts() async throws {
+        @Test(.long) func upIsInterruptedWhileItStarts() async throws {
             let folder = FileManager.default.temporaryDirectory.appendingPathComponent("atoll-up-\(UInt64.random(in: 0 ... .max))")
             try FileManager.default.createDirectory(at: folder, withIntermediateDirectories: true)
             defer { try? FileManager.default.removeItem(at: folder) }
@@ -67,7 +68,7 @@ extension Processes {
             }
         }
 
-        @Test func upStartsWhatIsMissingAndNothingElse() async throws {
+        @Test(.long) func upStartsWhatIsMissingAndNothingElse() async throws {
             let cluster = try LocalCluster(regions: ["a", "b", "c"])
             defer { cluster.end() }
             let before = cluster.processNumbers()

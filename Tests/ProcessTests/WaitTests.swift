@@ -50,7 +50,7 @@ extension Processes {
         }
 
         /// `--timeout` is for the command, however many requests it makes and however long bytes flow.
-        @Test func aCommandIsOverWhenItsTimeIs() async throws {
+        @Test(.long) func aCommandIsOverWhenItsTimeIs() async throws {
             let cluster = try LocalCluster(regions: ["a"])
             defer { cluster.end() }
             for verb in [["nfs", "create", "share"], ["volume", "create", "data"]] { #expect(cluster.run(verb).status == 0) }
@@ -79,7 +79,7 @@ extension Processes {
         }
 
         /// A node that says nothing at all is named after three seconds; one that answers is not.
-        @Test func aNodeThatDoesNotAnswerIsNamed() async throws {
+        @Test(.long) func aNodeThatDoesNotAnswerIsNamed() async throws {
             let cluster = try LocalCluster(regions: ["a"])
             defer { cluster.end() }
             let quick = cluster.run(["nfs", "create", "share"])

@@ -40,6 +40,7 @@ def run_at_once(count):
     return set(outputs), "".join(errors)
 
 
+@pytest.mark.long
 def test_the_users_cluster_from_start_to_restart(user_cluster, tmp_path):
     [volume], notice = run_at_once(2)
     [stop] = re.fullmatch(r"atoll: started a local cluster, .*`(.*)`\n", notice).groups()
@@ -55,6 +56,7 @@ def test_the_users_cluster_from_start_to_restart(user_cluster, tmp_path):
     assert re.search(r"`atoll up --data-dir .*/atoll/cluster", cli("volume", "list", check=False).stderr)
 
 
+@pytest.mark.long
 def test_the_order_is_that_of_the_command_line(user_cluster, cluster, tmp_path, monkeypatch):
     def regions():
         found = atoll.Client().regions

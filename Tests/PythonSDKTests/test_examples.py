@@ -88,6 +88,7 @@ def test_shelve_cache_loses_no_update_and_persists(run):
     assert sorted((number, how) for number, _, _, how in second) == [("7", "cached"), ("8", "cached"), ("9", "cached")]
 
 
+@pytest.mark.long
 def test_killed_training_resumes_in_another_region(run):
     output = run("checkpoints")
     assert "killed by signal 9" in output
@@ -184,6 +185,7 @@ def test_served_datasette_is_built_and_rebuilt_on_schedule(cluster, name, tmp_pa
         wait_for(lambda: edition() > first)
 
 
+@pytest.mark.long
 def test_a_sharded_model_loads_in_another_region(run, tmp_path):
     save_file({"weight": numpy.random.default_rng(1).random((300, 300)), "step": numpy.array(7)}, tmp_path / "1.safetensors")
     save_file({"bias": numpy.ones(5, ml_dtypes.bfloat16), "empty": numpy.ones(0)}, tmp_path / "2.safetensors")

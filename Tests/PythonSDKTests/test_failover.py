@@ -172,6 +172,7 @@ def test_a_client_and_its_copies_outlive_the_endpoint(faulty, name, monkeypatch)
     assert read(volume, "/f") == b"x"
 
 
+@pytest.mark.long
 def test_a_stopped_cluster_is_reported_and_used_again_after_its_restart(faulty, name):
     client = faulty.client(retry_for=0.2)
     assert client.regions == ["us-east-1"]

@@ -115,6 +115,7 @@ def test_cancelling_kills_a_running_call_and_drops_a_waiting_one(tmp_path):
     assert not os.path.exists(f"/proc/{pid}") and not (tmp_path / "second").exists()
 
 
+@pytest.mark.long
 def test_nested_and_recursive_calls_do_not_wait_for_their_own_callers():
     assert factorial.remote(2) == 2
     assert run.remote(lambda: list(double.map([1, 2]))) == [2, 4]

@@ -156,6 +156,7 @@ def test_a_file_system_deleted_under_a_warm_worker(tmp_path, name):
     assert not path.exists()
 
 
+@pytest.mark.long
 def test_two_apps_use_one_mount_path_and_the_last_removes_it(tmp_path):
     path = tmp_path / "data"
     first, second = atoll.App(), atoll.App()

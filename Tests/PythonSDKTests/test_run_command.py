@@ -30,6 +30,7 @@ def run(cluster, tmp_path):
     return run
 
 
+@pytest.mark.long
 def test_parameters_become_options(run):
     result = run("my-app.py", "--user-name", "x", "--times", "2", "--loud", "--out", "o")
     assert (result.returncode, result.stdout) == (0, "x 2 True PosixPath('o') ap- 3\n"), result.stderr

@@ -45,6 +45,7 @@ with app.run():
 
 
 @pytest.mark.skipif(os.geteuid() != 0, reason="changing the user needs root")
+@pytest.mark.long
 def test_mount_paths_in_directories_that_the_user_cannot_write(cluster, name):
     with tempfile.TemporaryDirectory(dir="/tmp") as home:
         os.chown(home, USER, USER)

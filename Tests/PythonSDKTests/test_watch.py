@@ -86,6 +86,7 @@ threading.Timer(0.2, print, ["waiting"]).start()
 
 
 @pytest.mark.parametrize("wait", ["next(watch)", "asyncio.run(anext(watch))"])
+@pytest.mark.long
 def test_ctrl_c_ends_the_program(volume, cluster, wait):
     command = [sys.executable, "-u", "-c", WATCHER + wait, volume.object_id]
     with subprocess.Popen(command, env=cluster.variables, stdout=subprocess.PIPE, text=True) as watcher:

@@ -56,7 +56,6 @@ def is_deleted(id):
     return False
 
 
-@pytest.mark.quick_cases(2)
 @pytest.mark.parametrize(
     ("number", "moment"),
     [
@@ -67,6 +66,7 @@ def is_deleted(id):
         (signal.SIGKILL, "starting"),
     ],
 )
+@pytest.mark.long
 def test_a_signal_to_the_program_leaves_nothing(cluster, tmp_path, name, number, moment):
     # A test runner in the background passes on an ignored SIGINT.
     source = f"import signal; signal.signal(signal.SIGINT, signal.default_int_handler)\n{PROGRAM}"
@@ -107,6 +107,7 @@ def test_a_killed_worker_commits_its_volume_and_ends_its_ephemeral_data(cluster,
         wait_for(lambda: is_deleted(id))
 
 
+@pytest.mark.long
 def test_idle_workers_end_and_dead_ones_are_replaced(cluster, tmp_path, name, monkeypatch, capsys):
     monkeypatch.setenv("TEST_MARKER", name)
     app = atoll.App()

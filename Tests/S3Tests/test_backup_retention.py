@@ -155,7 +155,7 @@ def test_damaged_remaining_backup_prevents_all_deletion(files, store, part):
     assert store.verified() == [3]
 
 
-@pytest.mark.long(store="minio")
+@pytest.mark.long
 def test_deletion_needs_confirmation_and_valid_input(files, store):
     def answering(text):
         keyboard, terminal = pty.openpty()

@@ -98,6 +98,7 @@ CONFIGURATIONS = {
 
 
 @pytest.mark.parametrize(("text", "variables"), CONFIGURATIONS.values(), ids=CONFIGURATIONS)
+@pytest.mark.long
 def test_settings_come_from_the_aws_config_file(url, minio, machine, tmp_path, text, variables):
     server = machine.serve(Proxy, minio)
     # MinIO's own region is the client's default. The client corrects another one after its first request.
@@ -192,6 +193,7 @@ def test_certificate_must_name_the_endpoint_behind_the_proxy(url, minio, machine
     assert not server.requests
 
 
+@pytest.mark.long
 def test_exempt_endpoints_bypass_the_proxy(url, minio, machine, certificates, tmp_path):
     tls, trust = certificates
     secure, plain, tunnel = machine.serve(Proxy, minio, tls), machine.serve(Proxy, minio), machine.serve(Tunnel, {})

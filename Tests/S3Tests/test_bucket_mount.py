@@ -112,6 +112,7 @@ def test_files_are_in_the_bucket_when_the_call_returns(request, kind, worker, pa
     assert len(rclone) == 1
 
 
+@pytest.mark.long
 def test_each_call_sees_the_writes_of_another_worker(minio, bucket, worker, path):
     first, second = (worker({path: mount(minio, bucket, force_path_style=style)}) for style in (False, True))
     first(lambda: ((path / "a/empty").mkdir(parents=True), (path / "a/file").write_text("one"), os.listdir(path / "a")))
@@ -203,6 +204,7 @@ def test_failed_flush_does_not_hide_the_exception_of_the_function(minio, bucket,
         worker({path: mount(minio, bucket)})(lambda: os.write(os.open(path / "open", os.O_CREAT | os.O_WRONLY), b"data") / 0)
 
 
+@pytest.mark.long
 def test_private_certificate_authority(cluster, minio, bucket, worker, path, tmp_path):
     cluster.cli("ca", "init", tmp_path / "ca")
     cluster.cli("ca", "issue", tmp_path / "ca", tmp_path / "tls", "--node", "1", "--host", "127.0.0.1")
@@ -230,7 +232,6 @@ def test_unreachable_endpoint(worker, path, tmp_path):
             call(write)
 
 
-@pytest.mark.quick_cases(2)
 @pytest.mark.parametrize(
     ("suffix", "variables", "error", "message"),
     [
@@ -240,6 +241,7 @@ def test_unreachable_endpoint(worker, path, tmp_path):
         ("-missing", {}, NotFoundError, "does not exist"),
     ],
 )
+@pytest.mark.long
 def test_mount_errors(minio, bucket, worker, path, suffix, variables, error, message):
     with pytest.raises(error, match=message):
         worker({path: mount(minio, bucket + suffix, variables)})(lambda: None)
@@ -300,6 +302,7 @@ def test_nothing_is_left(cluster, minio, bucket, path, tmp_path, ending):
 
 
 @pytest.mark.skipif(os.geteuid() != 0, reason="changing the user needs root")
+@pytest.mark.long
 def test_unprivileged_user_mounts_below_the_root_directory(cluster, minio, bucket):
     with tempfile.TemporaryDirectory(dir="/tmp") as home:
         os.chown(home, NOBODY, NOBODY)

@@ -317,7 +317,7 @@ def test_a_copy_must_be_separate_from_its_source(files, minio, key, tmp_path):
     assert not (old / "new").exists()
 
 
-@pytest.mark.quick_cases(1)
+@pytest.mark.long
 def test_unencrypted_backups_are_copied_to_an_encrypted_place(files, minio, place, key, tmp_path):
     (location, objects), old = place, tmp_path / "old"
     content = put_marked(files, tmp_path)

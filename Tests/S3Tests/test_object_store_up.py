@@ -18,6 +18,7 @@ def local(minio, tmp_path, monkeypatch):
     cluster.cli("down", check=False)
 
 
+@pytest.mark.long
 def test_each_region_keeps_its_bucket(local, minio, tmp_path, monkeypatch):
     a, b = minio.make_bucket(), minio.make_bucket()
     local.cli(*UP, "--object-store", f"s3://{a}", "--object-store", f"b=s3://{b}/prefix", "--object-cache", "16MiB")

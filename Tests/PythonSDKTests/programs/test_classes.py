@@ -16,6 +16,7 @@ from clusters import wait_for
 pytestmark = [pytest.mark.one_node, pytest.mark.usefixtures("cluster")]
 
 
+@pytest.mark.long
 def test_methods_share_an_object_for_each_set_of_parameters(tmp_path, name):
     app, volume = atoll.App(), atoll.Volume.from_name(name, create_if_missing=True)
 
@@ -164,6 +165,7 @@ def test_concurrent_calls_commit_through_one_mount(tmp_path, name):
         assert "".join(Writer().write.map("abcdefgh")) == "abcdefgh"
 
 
+@pytest.mark.long
 def test_cancelling_a_task_spares_its_worker_and_cancelling_a_thread_does_not(tmp_path):
     app = atoll.App()
 

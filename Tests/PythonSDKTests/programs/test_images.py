@@ -50,6 +50,7 @@ def call(image, work=None, **options):
         return work and function.remote()
 
 
+@pytest.mark.long
 def test_packages_override_the_callers_and_are_cached(tmp_path):
     def look():
         import iniconfig
@@ -138,6 +139,7 @@ def test_a_file_directly_in_a_system_directory(tmp_path, name, parent):
     assert found == ("text", "/root" if parent == "/root" else os.getcwd()) and not target.exists()
 
 
+@pytest.mark.long
 def test_a_build_function_runs_once_for_each_volume_and_keeps_its_files(tmp_path, cache):
     def download(text):
         with (tmp_path / "runs").open("a") as runs:

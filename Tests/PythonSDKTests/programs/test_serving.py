@@ -166,7 +166,7 @@ def test_a_server_must_listen_on_loopback(tmp_path, monkeypatch, address, messag
 
 
 @pytest.mark.parametrize(("ending", "status"), [(signal.SIGTERM, 0), (signal.SIGINT, 0), (signal.SIGKILL, -9), ("stop", 1)])
-@pytest.mark.long(ending=[signal.SIGINT, signal.SIGKILL, "stop"])
+@pytest.mark.long
 def test_serve_runs_endpoints_and_schedules(cluster, http, tmp_path, name, ending, status):
     source = f"""
         volume = modal.Volume.from_name("{name}", create_if_missing=True)
