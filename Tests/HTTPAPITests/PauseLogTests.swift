@@ -17,6 +17,11 @@ import Testing
         #expect(log(ticks: [1, 41, 42, 48, 49, 50]).longest(since: origin + .seconds(start)) == .seconds(longest))
     }
 
+    @Test(arguments: [([1, 41], 1), ([1, 41, 42], 1), ([1, 41, 42, 43], 43)])
+    func aRequestJustAfterAPauseMayHaveArrivedAtItsStart(ticks: [Int], arrival: Int) {
+        #expect(log(ticks: ticks).earliestArrival == origin + .seconds(arrival))
+    }
+
     @Test func aFullLogForgetsNoPause() {
         let lengths = Array((3...200).reversed())
         let ends = lengths.indices.map { lengths[...$0].reduce(0, +) }

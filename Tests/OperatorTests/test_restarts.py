@@ -107,6 +107,38 @@ def test_an_upload_does_not_outlast_a_pause_of_its_node(deploy, kind):
 
 
 @pytest.mark.long
+def test_changes_that_wait_at_a_paused_node_are_not_made(deploy):
+    deployment = deploy(3).start()
+    primary, node = deployment.nodes[:2]
+    share = deployment.json("nfs", "create", "data", "--primary", primary.config["node"]["region"])["id"]
+    headers = {"Authorization": f"Bearer {deployment.token}", "atoll-timeout-ms": "5000"}
+
+    def begin(target, method, name, body=None, **more):
+        connection = http.client.HTTPConnection(target.address, timeout=60)
+        connection.request(method, f"/v1/filesystems/{share}/files/{name}?force=true", body, headers | more)
+        return connection
+
+    def finish(connection):
+        with contextlib.closing(connection):
+            response = connection.getresponse()
+            return response.status, response.read()
+
+    names = ["forwarded", "deleted", "replaced"]
+    for name in names:
+        assert finish(begin(node, "PUT", name, b"kept"))[0] == 200
+    late = [begin(node, "PUT", "forwarded", b"la", **{"Content-Length": "4", "atoll-node": str(primary.id)})]
+    time.sleep(2)
+    node.process.send_signal(signal.SIGSTOP)
+    late[0].send(b"te")
+    late += [begin(node, "DELETE", "deleted"), begin(node, "PUT", "replaced", b"late")]
+    time.sleep(6)
+    node.process.send_signal(signal.SIGCONT)
+    assert [finish(connection)[0] in (503, 504) for connection in late] == [True] * 3
+    assert [finish(begin(primary, "GET", name)) for name in names] == [(200, b"kept")] * 3
+    wait_for(lambda: finish(begin(node, "PUT", "replaced", b"next"))[0] == 200)
+
+
+@pytest.mark.long
 def test_a_returning_node_does_not_turn_its_region_back(tmp_path):
     with Regions(tmp_path, ["berlin", "berlin", "paris", "ohio", "tokyo"]) as world:
         steady, returning, *others = world.nodes

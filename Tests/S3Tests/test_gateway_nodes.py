@@ -129,6 +129,9 @@ def test_upload_does_not_outlast_a_pause_of_its_node(deploy):
             response = upload.getresponse()
             assert response.status == 503 and b"paused" in response.read()
         assert bucket.get("key") == b"kept"
+    # The node refuses changes for two seconds after it resumes.
+    time.sleep(3)
+    for bucket in buckets:
         bucket.put("key", b"next")
 
 

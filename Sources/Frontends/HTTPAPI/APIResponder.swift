@@ -122,6 +122,7 @@ struct APIResponder: HTTPResponder {
             if route.access == .admin, !principal.isAdmin { throw Principal.denied(request.method.rawValue, String(path.prefix(200))) }
             let time = try RequestTime(of: request, arrivedAt: started)
             if let refusal = time.refusal(of: request.method.rawValue) { return refusal }
+            if request.method != .get, request.method != .head { try time.pauses.admit(request.method.rawValue) }
             let matched = APIRequest(request: request, principal: principal, parameters: parameters, query: query, time: time)
             return try await forwarder.serve(matched, route, on: service, audit: RequestAudit.current)
         }

@@ -12,13 +12,16 @@ package struct PauseGuard: Sendable {
     /// A busy machine causes shorter pauses.
     private static let leastLimit = Duration.seconds(5)
 
+    /// The earliest time at which the request may have reached the socket.
     package let start: ContinuousClock.Instant
     private let limit: Duration
 
     package init(limit: Duration) {
-        start = ContinuousClock.now
+        start = Pauses.ofProcess.log.withLock { log in
+            log.tick(at: ContinuousClock.now)
+            return log.earliestArrival
+        }
         self.limit = max(limit, Self.leastLimit)
-        _ = Pauses.ofProcess
     }
 
     package func check(_ operation: String, _ object: @autoclosure () -> String) throws(FileFailure) {
@@ -30,6 +33,15 @@ package struct PauseGuard: Sendable {
         throw FileFailure(
             .timedOut, operation: operation, object: object(), cause: "the node was paused for \(longest.components.seconds) s",
             hint: "check before retrying")
+    }
+
+    /// As `check`, before the request has changed anything.
+    package func admit(_ operation: String) throws(FileFailure) {
+        do throws(FileFailure) { try check(operation, "request") } catch {
+            throw FileFailure(
+                .unavailable, operation: operation, object: "request", cause: "\(error.cause), and has just resumed",
+                hint: "nothing was changed; try again")
+        }
     }
 
     /// The same session, with a check before each operation.
@@ -65,6 +77,8 @@ private struct GuardedServer: SessionServer {
 /// The gaps between the ticks of a process that ticks once a second.
 struct PauseLog: Sendable {
     private static let capacity = 64
+    /// For so long after a pause, the process may still be reading requests that arrived during it.
+    private static let backlogTime = Duration.seconds(2)
 
     private var last: ContinuousClock.Instant
     /// Oldest and longest first. A pause is dropped when a later one is at least as long.
@@ -80,6 +94,11 @@ struct PauseLog: Sendable {
         // Merging errs on the side of a longer pause.
         if pauses.count == Self.capacity { length = pauses.removeLast().length }
         pauses.append((now, length))
+    }
+
+    /// Of a request that the process reads at the latest tick.
+    var earliestArrival: ContinuousClock.Instant {
+        pauses.first { last - $0.end < Self.backlogTime }.map { $0.end - $0.length } ?? last
     }
 
     func longest(since start: ContinuousClock.Instant) -> Duration {

@@ -80,7 +80,7 @@ final class S3Forwarder: Sendable {
         let members = request.isForwarded ? [] : await service.status().liveMembers(among: nodes)
         let length = request.header("content-length").flatMap { Int64($0) }
         let hasBody = length != nil || request.header("transfer-encoding") != nil
-        let shared = SharedBody(request.http.body)
+        let shared = SharedBody(request.http.body, pauses: S3Responder.pauses)
         let body: HTTPClientRequest.Body? = hasBody ? .stream(shared, length: length.map { .known($0) } ?? .unknown) : nil
         do {
             for member in members {

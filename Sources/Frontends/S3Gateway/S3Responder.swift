@@ -46,6 +46,7 @@ struct S3Responder: Sendable {
             var request = try S3Request(http, hosts: hosts)
             request.address = channel.remoteAddress?.ipAddress
             audit = S3Audit(service: service, request: request)
+            try pauses?.admit(http.method.rawValue)
             let handler = try await admit(request)
             if let refusal = S3Forwarder.refusal(of: request, id: id) {
                 reply = refusal

@@ -115,7 +115,7 @@ struct RequestForwarder: Sendable {
                 request, body.readableBytes > 0 ? .bytes(body) : nil, destinations, within: request.within + Self.slack,
                 deadline: .change(request.deadline))
         }
-        let body = SharedBody(request.request.body)
+        let body = SharedBody(request.request.body, pauses: request.time.pauses)
         let length: HTTPClientRequest.Body.Length = request.declaredLength.map { .known(Int64($0)) } ?? .unknown
         do {
             let deadline = request.time.uploadDeadline.map { RelayDeadline.upload($0) } ?? .arrival(request.deadline)

@@ -20,9 +20,14 @@ package final class SharedBody: AsyncSequence, @unchecked Sendable {
 
     /// Used only by the task that set `isReading`.
     private var iterator: RequestBody.AsyncIterator
+    private let pauses: PauseGuard?
     private let state = Mutex(State())
 
-    package init(_ body: RequestBody) { iterator = body.makeAsyncIterator() }
+    /// The body breaks off after a long pause of this process, because the receiver would take that for a slow client.
+    package init(_ body: RequestBody, pauses: PauseGuard?) {
+        iterator = body.makeAsyncIterator()
+        self.pauses = pauses
+    }
 
     package func makeAsyncIterator() -> AsyncIterator { AsyncIterator(body: self) }
 
@@ -47,6 +52,8 @@ package final class SharedBody: AsyncSequence, @unchecked Sendable {
                 state.closer.take()?.resume()
             }
         }
-        return try await iterator.next()
+        let piece = try await iterator.next()
+        try pauses?.check("forward", "request")
+        return piece
     }
 }

@@ -57,12 +57,18 @@ struct ChangeGroup: Sendable {
     func runOnce() async throws -> [Change.Outcome] { try await Tree(bucket, service).closing { try await apply(changes, in: $0) } }
 
     func run() async -> [Change.Outcome] {
-        let oldest = changes.compactMap(\.pauses).min { $0.start < $1.start }
-        return await S3Responder.$pauses.withValue(oldest) { await runUntilDone() }
+        // A change from before a pause fails alone.
+        let refusals = changes.map { change -> Change.Outcome? in
+            do { try change.pauses?.check("change", "bucket") } catch { return .failure(S3Error(error)) }
+            return nil
+        }
+        let oldest = zip(changes, refusals).compactMap { $1 == nil ? $0.pauses : nil }.min { $0.start < $1.start }
+        return await S3Responder.$pauses.withValue(oldest) { await complete(refusals) }
     }
 
-    private func runUntilDone() async -> [Change.Outcome] {
-        var outcomes = [Change.Outcome?](repeating: nil, count: changes.count)
+    /// Applies the changes that have no outcome yet.
+    private func complete(_ known: [Change.Outcome?]) async -> [Change.Outcome] {
+        var outcomes = known
         var failure = S3Error(.slowDown, "Other clients keep changing the same keys.")
         var conflicts = 0
         let deadline = ContinuousClock.now + Self.retryTime
