@@ -195,13 +195,16 @@ extension Processes {
             }
         }
 
-        @Test(.long, arguments: [
-            (["--sweep", "rtt=1,2,3,4,5,6,7,8,9,10"], "point 2 of 10", "The sweep was interrupted after", "Sweep over rtt"),
-            (
-                ["--advise", "--regions", "us-east-1,eu-west-1,ap-northeast-1,sa-east-1,ap-south-1,ap-southeast-2"], "simulating layout 2",
-                "The advice was interrupted", "Where to put a volume"
-            ),
-        ])
+        @Test(
+            .long,
+            arguments: [
+                (["--sweep", "rtt=1,2,3,4,5,6,7,8,9,10"], "point 2 of 10", "The sweep was interrupted after", "Sweep over rtt"),
+                (
+                    ["--advise", "--regions", "us-east-1,eu-west-1,ap-northeast-1,sa-east-1,ap-south-1,ap-southeast-2"],
+                    "simulating layout 2",
+                    "The advice was interrupted", "Where to put a volume"
+                ),
+            ])
         func ctrlCPrintsWhatIsKnown(arguments: [String], moment: String, note: String, title: String) async throws {
             try await inFolder { folder in
                 let command = try RunningCommand(["compare", "--simulated", "--no-faults"] + arguments, cluster: "", in: folder)

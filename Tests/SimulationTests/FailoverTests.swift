@@ -112,7 +112,9 @@ import Workloads
 
     /// Calls that lie at a lost leader of a network file system go to the next one as soon as its voters know it: not before the
     /// connection breaks or patience ends, which takes 2 to 10 s, but within a few round trips of the election.
-    @Test(.enabled(if: Tier.isLong, "runs in make test-long"), arguments: ["leader-lost", "leader-unheard", "leader-deaf"], [1, 2, 3] as [UInt64])
+    @Test(
+        .enabled(if: Tier.isLong, "runs in make test-long"), arguments: ["leader-lost", "leader-unheard", "leader-deaf"],
+        [1, 2, 3] as [UInt64])
     func callsFollowTheLeader(name: String, seed: UInt64) throws {
         let root = try SettingsLibrary.scenario(name)
         let scenario = try Scenario(settings: root, map: SettingsLibrary.map(ScenarioHeader(settings: root).map))
