@@ -19,7 +19,9 @@ import Testing
     }
 
     /// One after the other they would be as many round trips as there are files.
-    @Test(arguments: Tier.cases([600, 5_000, 26_000], quick: 2), Order.allCases) func fewAreAskedForAlone(_ count: Int, _ order: Order) async throws {
+    @Test(arguments: Tier.cases([600, 5_000, 26_000], quick: 2), Order.allCases) func fewAreAskedForAlone(_ count: Int, _ order: Order)
+        async throws
+    {
         let directory = ManyFiles(count)
         let mount = mount(directory)
         var files = directory.files

@@ -23,6 +23,27 @@ import Testing
         }
     }
 
+    @Test func anOperationWhoseBodyArrivesLateIsNotPerformed() async throws {
+        try await Fixture.run { fixture in
+            let share = try await fixture.nfs()
+            let file = "/v1/filesystems/\(share)/files/file"
+            _ = try await fixture.raw(.PUT, file, body: "content", type: "application/octet-stream")
+            let session = try await fixture.client.openSession(share)
+            let (body, input) = AsyncStream.makeStream(of: ByteBuffer.self)
+            var request = HTTPClientRequest(url: "http://\(fixture.address)/v1/sessions/\(session.rawValue)/operations")
+            (request.method, request.body) = (.POST, .stream(body, length: .unknown))
+            request.headers = ["authorization": "Bearer \(Fixture.token)", "content-type": "application/json"]
+            request.headers.add(name: "atoll-expiry-ns", value: "\(WallTime.now().nanoseconds + 2_000_000_000)")
+            input.yield(ByteBuffer(string: #"{"op": "remove", "#))
+            let response = Task { [request] in try await HTTPClient.shared.execute(request, timeout: .seconds(60)) }
+            try await Task.sleep(for: .seconds(3))
+            input.yield(ByteBuffer(string: #""path": "/file"}"#))
+            input.finish()
+            #expect(try await response.value.status == .gatewayTimeout)
+            #expect(try await fixture.raw(.GET, file).text == "content")
+        }
+    }
+
     @Test func anUploadIsNotStoredAfterItsClientHasGivenUp() async throws {
         try await Fixture.run { fixture in
             let path = "/v1/filesystems/\(try await fixture.nfs())/files/file"

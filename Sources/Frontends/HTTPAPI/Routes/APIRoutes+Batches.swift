@@ -23,7 +23,7 @@ extension APIRoutes {
         if operation.returnsPayload { return try await readFiles(operation, json, session: session, within: request.within) }
         let payload = operation.takesPayload ? body.slice() : nil
         await RequestAudit.current?.note(operation, in: session)
-        return .json(try await service.perform(operation, session: session, payload: payload, within: request.within).0)
+        return .json(try await perform(operation, in: session, payload: payload, for: request).0)
     }
 
     func readFiles(_ operation: FileOperation, _ json: JSON, session: SessionID, within: Duration) async throws -> Response {

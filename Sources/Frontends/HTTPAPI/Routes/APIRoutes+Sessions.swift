@@ -113,7 +113,7 @@ extension APIRoutes {
         if case .commit(let options) = operation, let key = try IdempotencyKey(request) {
             return try await commit(options, key, session, request)
         }
-        let (outcome, data) = try await service.perform(operation, session: session, payload: nil, within: request.within)
+        let (outcome, data) = try await perform(operation, in: session, payload: nil, for: request)
         guard case .read = operation, case .data(_, let endOfFile) = outcome.value else { return .json(outcome) }
         var response = Response(
             status: .ok,
@@ -125,8 +125,14 @@ extension APIRoutes {
         return response
     }
 
+    /// The wait for the request's body counts towards its timeout.
+    func perform(_ operation: FileOperation, in session: SessionID, payload: ByteBuffer?, for request: APIRequest) async throws -> FileReply
+    {
+        try await ServerSession(service, id: session).ending(at: request.deadline).perform(operation, payload: payload)
+    }
+
     private func commit(_ options: CommitOptions, _ key: IdempotencyKey, _ id: SessionID, _ request: APIRequest) async throws -> Response {
-        let session = ServerSession(service, id: id, within: request.within)
+        let session = ServerSession(service, id: id, within: request.within).ending(at: request.deadline)
         guard case .session(let status) = try await session.perform(.sessionStatus).value else {
             throw FileFailure(.ioError, operation: "commit", object: "session", cause: "the node returned no session status")
         }
@@ -147,7 +153,7 @@ extension APIRoutes {
         let offset = try request.number("offset") ?? .max
         let payload = try await request.body(limit: Int(APILimits.windowBytes))
         let operation = FileOperation.write(handle: HandleID(handle), offset: offset)
-        let (outcome, _) = try await service.perform(operation, session: session, payload: payload, within: request.within)
+        let (outcome, _) = try await perform(operation, in: session, payload: payload, for: request)
         return .json(outcome)
     }
 }
