@@ -3,7 +3,8 @@
 set -eu
 missing=""
 for package in "$@"; do
-    dpkg -s "$package" >/dev/null 2>&1 || missing="$missing $package"
+    # dpkg also knows a removed package whose configuration files remain.
+    dpkg -s "$package" 2>/dev/null | grep -q '^Status: .* installed$' || missing="$missing $package"
 done
 [ -z "$missing" ] && exit 0
 echo "installing:$missing" >&2
