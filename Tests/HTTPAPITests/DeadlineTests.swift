@@ -23,21 +23,22 @@ import Testing
         }
     }
 
-    @Test func anOperationWhoseBodyArrivesLateIsNotPerformed() async throws {
+    @Test(arguments: [false, true]) func aRequestWhoseBodyArrivesLateIsRefused(opensSession: Bool) async throws {
         try await Fixture.run { fixture in
             let share = try await fixture.nfs()
             let file = "/v1/filesystems/\(share)/files/file"
             _ = try await fixture.raw(.PUT, file, body: "content", type: "application/octet-stream")
             let session = try await fixture.client.openSession(share)
             let (body, input) = AsyncStream.makeStream(of: ByteBuffer.self)
-            var request = HTTPClientRequest(url: "http://\(fixture.address)/v1/sessions/\(session.rawValue)/operations")
+            let route = opensSession ? "filesystems/\(share)/sessions" : "sessions/\(session.rawValue)/operations"
+            var request = HTTPClientRequest(url: "http://\(fixture.address)/v1/\(route)")
             (request.method, request.body) = (.POST, .stream(body, length: .unknown))
             request.headers = ["authorization": "Bearer \(Fixture.token)", "content-type": "application/json"]
             request.headers.add(name: "atoll-expiry-ns", value: "\(WallTime.now().nanoseconds + 2_000_000_000)")
-            input.yield(ByteBuffer(string: #"{"op": "remove", "#))
+            input.yield(ByteBuffer(string: "{"))
             let response = Task { [request] in try await HTTPClient.shared.execute(request, timeout: .seconds(60)) }
             try await Task.sleep(for: .seconds(3))
-            input.yield(ByteBuffer(string: #""path": "/file"}"#))
+            input.yield(ByteBuffer(string: opensSession ? "}" : #""op": "remove", "path": "/file"}"#))
             input.finish()
             #expect(try await response.value.status == .gatewayTimeout)
             #expect(try await fixture.raw(.GET, file).text == "content")

@@ -129,12 +129,18 @@ struct APIRequest: Sendable {
         return value
     }
 
+    /// Fails after the deadline, so that no handler begins a change with a body that came late.
     func body(limit: Int) async throws -> ByteBuffer {
         let tooLarge = FileFailure(.tooLarge, operation: "receive", object: "body", cause: "it is over \(limit) bytes")
         if let length = declaredLength, length > limit { throw tooLarge }
         do {
             let body = try await request.body.collect(upTo: limit)
             if let length = declaredLength, length != body.readableBytes { throw truncated(after: UInt64(body.readableBytes)) }
+            guard request.method == .get || ContinuousClock.now < deadline else {
+                throw FileFailure(
+                    .timedOut, operation: "receive", object: "body", cause: "the request timed out before its body was read",
+                    hint: "nothing was changed; send it again")
+            }
             return body
         } catch is NIOTooManyBytesError {
             throw tooLarge
