@@ -154,3 +154,17 @@ def test_backup_takes_the_kind_unless_an_environment_has_that_name(cluster, rele
     assert "in the environment 'volume'" in cluster.cli("backup", tmp_path / "b", name).stderr
     cluster.cli("volume", "delete", released.name, "-e", "volume", "-y")
     cluster.cli("environment", "delete", "volume", "-y")
+
+
+def test_backup_and_restore_find_an_environment_in_the_chosen_workspace(cluster, volume, tmp_path):
+    team = ["--workspace", volume.name]
+    cluster.cli("environment", "create", "main", *team)
+    cluster.cli("volume", "create", volume.name, *team)
+
+    def saved(name):
+        return [entry["environment"] for entry in cluster.json("backup", tmp_path / "backup", name, *team)["filesystems"]]
+
+    assert saved(f"default/main/{volume.name}") == ["main"]
+    assert saved(f"main/{volume.name}") == [f"{volume.name}/main"]
+    cluster.cli("restore", tmp_path / "backup", f"main/{volume.name}", "--as", "main/copy", *team)
+    assert {entry["name"] for entry in cluster.json("volume", "list", *team)["filesystems"]} == {volume.name, "copy"}

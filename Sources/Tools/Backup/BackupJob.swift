@@ -9,17 +9,24 @@ import Transfers
 
 /// The file systems that a backup or restore covers.
 package struct BackupSelection: Sendable {
-    /// `NAME`, `KIND/NAME` or `ENVIRONMENT/NAME`; empty for all.
+    /// `NAME`, `KIND/NAME` or `[WORKSPACE/]ENVIRONMENT/NAME`; empty for all.
     var names: [String]
     /// The environment of unqualified names.
     var environment: String
+    /// The workspace of `ENVIRONMENT/NAME`; nil for the default one.
+    var workspace: String?
     /// Without names, whether only that environment is covered.
     var isOneEnvironment: Bool
 
-    package init(names: [String], environment: String, isOneEnvironment: Bool) {
+    package init(names: [String], environment: String, workspace: String?, isOneEnvironment: Bool) {
         self.names = names
         self.environment = environment
+        self.workspace = workspace
         self.isOneEnvironment = isOneEnvironment
+    }
+
+    func qualified(_ text: String, in fallback: String? = nil) -> QualifiedName {
+        QualifiedName(text, in: fallback ?? environment, workspace: workspace)
     }
 
     /// Returns the selected items, or throws `missing` for a name that matches none.
@@ -33,14 +40,15 @@ package struct BackupSelection: Sendable {
                 throw CommandFailure.usage(operation, text, "this command cannot act on one version", hint: "omit @\(version)")
             }
             // An environment may be called `volume` or `nfs`, and then takes precedence.
-            guard let word = parsed.kind?.word else { return QualifiedName(text, in: environment) }
-            guard !items.contains(where: { name($0).environment == word }) else {
+            let inEnvironment = qualified(text)
+            guard let word = parsed.kind?.word else { return inEnvironment }
+            guard !items.contains(where: { name($0).environment == inEnvironment.environment }) else {
                 Terminal.error(Terminal.escaped("note: \(text) is read as '\(parsed.name)' in the environment '\(word)'"))
-                return QualifiedName(text, in: environment)
+                return inEnvironment
             }
-            let qualified = QualifiedName(parsed.name, in: environment)
-            if let item = items.first(where: { name($0) == qualified }) { try parsed.require(kind(item), operation) }
-            return qualified
+            let ofKind = qualified(parsed.name)
+            if let item = items.first(where: { name($0) == ofKind }) { try parsed.require(kind(item), operation) }
+            return ofKind
         }
         if let absent = wanted.first(where: { !items.map(name).contains($0) }) { throw missing(absent) }
         guard wanted.isEmpty else { return items.filter { wanted.contains(name($0)) } }
@@ -48,7 +56,7 @@ package struct BackupSelection: Sendable {
     }
 
     func coversEnvironment(of name: QualifiedName) -> Bool {
-        !isOneEnvironment || name.environment == QualifiedName("", in: environment).environment
+        !isOneEnvironment || name.environment == qualified("").environment
     }
 }
 

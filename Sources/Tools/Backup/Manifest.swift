@@ -194,9 +194,10 @@ struct QualifiedName: Hashable, Sendable, CustomStringConvertible {
 extension QualifiedName {
     init(_ report: FilesystemReport) { self.init(environment: report.environment, name: report.label) }
 
-    /// Parses `NAME` or `ENVIRONMENT/NAME`.
-    init(_ text: String, in fallback: String) {
-        let parts = text.split(separator: "/", omittingEmptySubsequences: false)
+    /// Parses `NAME`, which is in `fallback`, `ENVIRONMENT/NAME`, which is in `workspace`, or `WORKSPACE/ENVIRONMENT/NAME`.
+    init(_ text: String, in fallback: String, workspace: String?) {
+        var parts = text.split(separator: "/", omittingEmptySubsequences: false)
+        if parts.count == 2, let workspace { parts.insert(workspace[...], at: 0) }
         var environment = parts.count > 1 ? parts.dropLast().joined(separator: "/") : fallback
         // The API reports environments of the default workspace without it.
         if environment.hasPrefix("default/") { environment.removeFirst("default/".count) }

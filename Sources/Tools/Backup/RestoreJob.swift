@@ -112,18 +112,19 @@ package struct RestoreJob: Sendable {
     private func restoredName(of saved: SavedFilesystem) throws -> QualifiedName {
         guard let newName else { return saved.name }
         let parsed = FilesystemName(newName)
-        guard let kind = parsed.kind, parsed.version == nil else { return QualifiedName(newName, in: saved.name.environment) }
-        guard saved.name.environment != saved.kind.word, selection.names.contains("\(saved.kind.word)/\(saved.name.name)") else {
+        guard let kind = parsed.kind, parsed.version == nil else { return selection.qualified(newName, in: saved.name.environment) }
+        let byKind = "\(saved.kind.word)/\(saved.name.name)"
+        guard saved.name != selection.qualified(byKind), selection.names.contains(byKind) else {
             Terminal.error(
                 "note: --as names the environment '\(kind.word)'; to stay in the same one, use --as \(Terminal.escaped(parsed.name))")
-            return QualifiedName(newName, in: saved.name.environment)
+            return selection.qualified(newName, in: saved.name.environment)
         }
         guard kind == saved.kind else {
             throw CommandFailure.usage(
                 operation, "--as \(newName)", "a \(saved.kind.noun) is restored as a \(saved.kind.noun)",
                 hint: "convert it afterwards with `atoll \(saved.kind.word) clone`")
         }
-        return QualifiedName(parsed.name, in: saved.name.environment)
+        return selection.qualified(parsed.name, in: saved.name.environment)
     }
 
     /// The options give a volume further regions, or replicate it to an on-demand one, only if the command names it.

@@ -8,7 +8,8 @@ struct BackupOptions: ParsableArguments {
     var directory: String
 
     @Argument(
-        help: ArgumentHelp("File systems, as NAME, KIND/NAME or ENVIRONMENT/NAME (default: all, or all of --env).", valueName: "name"))
+        help: ArgumentHelp(
+            "File systems, as NAME, KIND/NAME or [WORKSPACE/]ENVIRONMENT/NAME (default: all, or all of --env).", valueName: "name"))
     var names: [String] = []
 
     @OptionGroup var cluster: EndpointOptions
@@ -27,7 +28,9 @@ struct BackupOptions: ParsableArguments {
         guard !directory.isEmpty else { throw ValidationError("the backup directory is an empty string") }
     }
 
-    var selection: BackupSelection { BackupSelection(names: names, environment: scope.name, isOneEnvironment: scope.env != nil) }
+    var selection: BackupSelection {
+        BackupSelection(names: names, environment: scope.name, workspace: scope.chosen, isOneEnvironment: scope.env != nil)
+    }
 }
 
 struct BackupCommand: AsyncParsableCommand {
@@ -116,7 +119,8 @@ struct RestoreCommand: AsyncParsableCommand {
     @Option(help: ArgumentHelp("Backup to restore, from `atoll backup DIR --list` (default: the newest).", valueName: "id"))
     var from: UInt64?
 
-    @Option(name: .customLong("as"), help: ArgumentHelp("Restore one file system as NAME or ENVIRONMENT/NAME.", valueName: "name"))
+    @Option(
+        name: .customLong("as"), help: ArgumentHelp("Restore one file system as NAME or [WORKSPACE/]ENVIRONMENT/NAME.", valueName: "name"))
     var newName: String?
 
     @OptionGroup var regions: RegionOptions
