@@ -59,6 +59,12 @@ struct VolumePrune: AsyncParsableCommand {
                 guard preview.removed.versions > 0 else { return show(PruneReport(removed: preview.removed, isDryRun: false), volume) }
                 try Terminal.confirm(
                     "Irrevocably drop \(Self.summary(preview.removed, volume))?", yes: false, operation: verb.operation, object: name)
+                let current: PruneReport = try await names.run { try await connection.client.prune(volume.id, rule, dryRun: true) }
+                guard current.removed == preview.removed else {
+                    throw CommandFailure(
+                        verb.operation, name, "the history has changed, and it would now drop \(Self.summary(current.removed, volume))",
+                        hint: "nothing was dropped; run it again, or add --yes")
+                }
             }
             let report: PruneReport = try await names.run { try await connection.client.prune(volume.id, rule, dryRun: dryRun) }
             show(report, volume)
