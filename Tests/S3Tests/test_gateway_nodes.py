@@ -107,6 +107,37 @@ def test_relayed_change_that_arrives_late_is_refused(deploy):
 
 
 @pytest.mark.long
+def test_only_the_body_of_an_upload_may_outlast_the_timeout(deploy):
+    deployment = deploy(2)
+    gateway = start(deployment)
+    share = gateway.create("nfs", "share", "--primary", deployment.nodes[0].config["node"]["region"])
+    buckets, document = [gateway.create("volume", "data"), share], b"<Delete><Object><Key>key</Key></Object></Delete>"
+
+    def begin(node, bucket, method, path):
+        request, _ = bucket.sign(method, path, {"Content-Length": str(len(document))})
+        connection = http.client.HTTPConnection(node.host, 7490, timeout=120)
+        # The signature covers the first node's name.
+        connection.request(method, f"/{bucket.name}/{path}", document[:-1], {"Host": f"{deployment.nodes[0].host}:7490", **request.headers})
+        return connection
+
+    for bucket in buckets:
+        bucket.put("key", b"kept")
+    requests = [
+        (begin(node, bucket, method, path), status)
+        for node in deployment.nodes
+        for bucket in buckets
+        for method, path, status in [("POST", "?delete", 503), ("PUT", "slow", 200)]
+    ]
+    time.sleep(33)
+    for connection, status in requests:
+        with contextlib.closing(connection):
+            connection.send(document[-1:])
+            assert connection.getresponse().status == status
+    assert [(bucket.get("key"), bucket.get("slow")) for bucket in buckets] == [(b"kept", document)] * 2
+    assert share.raw("DELETE", "key", {"atoll-arrive-by-ns": "soon"}).status_code == 400
+
+
+@pytest.mark.long
 def test_upload_does_not_outlast_a_pause_of_its_node(deploy):
     deployment = deploy()
     gateway, node = start(deployment), deployment.nodes[0]

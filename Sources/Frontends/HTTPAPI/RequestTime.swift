@@ -23,13 +23,15 @@ struct RequestTime: Sendable {
             }
             within = .milliseconds(milliseconds)
         }
-        deadline = start + within
         pauses = PauseGuard(limit: within)
+        let waited = PipelinedChanges.wait(of: request)
+        within -= waited
+        deadline = start + within
         if let text = request.headers[.atollUploadTimeout] {
             guard let milliseconds = Int64(text), milliseconds > 0 else {
                 throw JSON.invalid(APIHeader.uploadTimeout, "must be a positive number of milliseconds")
             }
-            uploadDeadline = start + min(.milliseconds(milliseconds), Self.longest)
+            uploadDeadline = start - waited + min(.milliseconds(milliseconds), Self.longest)
         }
         if let left = try Self.timeLeft(until: .atollArriveBy, of: request) { isLate = left <= .zero }
         guard let left = try Self.timeLeft(until: .atollExpiry, of: request) else { return }

@@ -48,7 +48,11 @@ final class S3Forwarder: Sendable {
     /// The response to a relayed change that the network has delayed. Its client may have given up, and changed the object since.
     static func refusal(of request: S3Request, id: String) -> Reply? {
         let now = WallTime.now().nanoseconds
-        guard let limit = request.header(APIHeader.arriveBy).flatMap({ Int64($0) }), limit <= now else { return nil }
+        guard let text = request.header(APIHeader.arriveBy) else { return nil }
+        guard let limit = Int64(text) else {
+            return Reply(S3Error(.invalidArgument, "\(APIHeader.arriveBy) must be nanoseconds since 1970."), requestID: id)
+        }
+        guard limit <= now else { return nil }
         let message =
             "The request reached the serving node too late, and changed nothing. Retry it, and check that the nodes' clocks agree."
         var reply = Reply(S3Error(.serviceUnavailable, message), requestID: id)
@@ -104,7 +108,10 @@ final class S3Forwarder: Sendable {
             size <= Tree.windowBytes
         else { return nil }
         // The framing of a chunked body comes on top of its declared size.
-        guard let bytes = try? await request.http.collectBody(upTo: 2 * Tree.windowBytes) else { throw Payload.incomplete }
+        let bytes: ByteBuffer
+        do { bytes = try await request.http.collectBody(upTo: 2 * Tree.windowBytes) } catch {
+            throw error as? S3Error ?? Payload.incomplete
+        }
         let body: HTTPClientRequest.Body? = isStreamed ? .stream(request.http.body, length: .unknown) : size > 0 ? .bytes(bytes) : nil
         for member in await service.status().liveMembers(among: bucket.plan.voters.map(\.node)) where member.status == "alive" {
             if await acceptsRelays(member), let reply = try await relay(request, body, to: member, within: .seconds(120)) {

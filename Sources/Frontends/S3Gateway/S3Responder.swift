@@ -73,11 +73,14 @@ struct S3Responder: Sendable {
     /// Does every check that needs neither the body nor a session.
     private func admit(_ unsigned: S3Request) async throws -> Handler {
         var request = unsigned
+        let deadline = ContinuousClock.now + Tree.timeout - PipelinedChanges.wait(of: request.http)
+        guard .now < deadline else { throw TimelyBody.late }
         guard request.http.method != .options else { return { try cors.preflight(request.http) } }
         let token = try await Authenticator(service: service).authenticate(&request)
         let buckets = Buckets(service: service, token: token, audit: S3Audit(service: service, request: request))
         try await buckets.checkAddressing(of: request)
         let operation = try S3Operation(request)
+        if !operation.isUpload { request.http.body = RequestBody(asyncSequence: TimelyBody(body: request.http.body, deadline: deadline)) }
         switch operation {
         case .listBuckets: return { try await buckets.list(request) }
         case .createBucket: return { try await buckets.create(request) }

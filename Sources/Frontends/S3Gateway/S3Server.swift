@@ -79,7 +79,10 @@ private struct S3Channel: ServerChildChannel {
             try channel.syncOptions?.setOption(.recvAllocator, value: buffers)
             let pipeline = channel.pipeline.syncOperations
             if requiresTLS { try certificate?.begin(pipeline) } else { try certificate?.offer(pipeline) }
-        }.flatMap { http.setup(channel: channel, logger: logger) }
+        }.flatMap { http.setup(channel: channel, logger: logger) }.flatMapThrowing { value in
+            try PipelinedChanges.watch(channel.pipeline.syncOperations)
+            return value
+        }
     }
 
     func handle(value: HTTP1Channel.Value, logger: Logger) async {

@@ -22,12 +22,26 @@ final class OperationsConnection: ChannelDuplexHandler {
         var giveUp: (@Sendable () -> Void)?
     }
 
+    private struct Received {
+        let number: UInt64
+        let operation: StreamedOperation
+        let session: SessionID
+        let content: ByteBuffer?
+        let timeout: Duration
+        /// Of the frame's first byte.
+        let arrival: ContinuousClock.Instant
+    }
+
     private let gate: OperationsGate
     /// For operations that are forwarded to another node.
     private let token: String
     private let tokenHash: Digest
     private var principal: Principal
     private var decoder = FrameDecoder(limits: FrameLimits(header: APILimits.requestBytes, attachment: Int(APILimits.windowBytes)))
+    /// Of the frame that is partly decoded.
+    private var frameArrival: ContinuousClock.Instant?
+    /// These begin when the current read ends, so that one whose `abandon` has arrived too never begins.
+    private var received: [Received] = []
     private var pending: [UInt64: Pending] = [:]
     private var bytesUnderWay = 0
     /// Nil when the connection is over.
@@ -94,6 +108,7 @@ final class OperationsConnection: ChannelDuplexHandler {
         context = nil
         checks?.cancel()
         checks = nil
+        received = []
         for number in Array(pending.keys) { release(number)?.giveUp?() }
     }
 
@@ -114,11 +129,19 @@ final class OperationsConnection: ChannelDuplexHandler {
         heard = .now()
         var input = unwrapInboundIn(data)
         do throws(FrameError) {
-            while self.context != nil, let frame = try decoder.next(from: &input) { receive(frame) }
+            while self.context != nil, input.readableBytes > 0 {
+                let arrival = frameArrival.take() ?? .now
+                if let frame = try decoder.next(from: &input) { receive(frame, arrival) } else { frameArrival = arrival }
+            }
         } catch { refuse(.invalid, "\(error)") }
     }
 
-    private func receive(_ frame: Frame) {
+    func channelReadComplete(context: ChannelHandlerContext) {
+        for request in exchange(&received, with: []) { perform(request) }
+        context.fireChannelReadComplete()
+    }
+
+    private func receive(_ frame: Frame, _ arrival: ContinuousClock.Instant) {
         switch frame.kind {
         case .message: break
         case .ping: return write(.pong, Array(frame.header.prefix(16)))
@@ -130,9 +153,15 @@ final class OperationsConnection: ChannelDuplexHandler {
             let request: StreamedRequest = try reader.value()
             try reader.finish()
             switch request {
-            case .abandon: release(number)?.giveUp?()
+            case .abandon:
+                if let index = received.lastIndex(where: { $0.number == number }) { received.remove(at: index) }
+                release(number)?.giveUp?()
             case .perform(let operation, let session, let milliseconds):
-                perform(number, operation, session, milliseconds, frame.attachment)
+                let timeout = Duration.milliseconds(min(max(Int64(milliseconds), 1), APILimits.timeoutMillisecondsMaximum))
+                received.append(
+                    Received(
+                        number: number, operation: operation, session: session, content: frame.attachment, timeout: timeout,
+                        arrival: arrival))
             }
         } catch {
             answer(
@@ -167,22 +196,23 @@ final class OperationsConnection: ChannelDuplexHandler {
 
     // MARK: Operations
 
-    private func perform(_ number: UInt64, _ asked: StreamedOperation, _ session: SessionID, _ milliseconds: UInt32, _ content: ByteBuffer?)
-    {
+    private func perform(_ request: Received) {
         guard let context else { return }
+        let (number, session) = (request.number, request.session)
         guard pending[number] == nil else { return refuse(.invalid, "operation \(number) is already in flight") }
         let operation: FileOperation
+        let within: Duration
         var payload: ByteBuffer?
         do throws(FileFailure) {
-            operation = try asked.checked()
+            operation = try request.operation.checked()
             try principal.requireOwnership(of: session)
-            if operation.takesPayload { payload = content ?? ByteBuffer() }
+            within = try Self.timeLeft(for: operation, of: request)
+            if operation.takesPayload { payload = request.content ?? ByteBuffer() }
             try admit(operation.contentBytes(payload: payload?.readableBytes ?? 0), number, operation)
         } catch {
             if error.code == .permissionDenied { auditRefusal("session \(session.rawValue)", error) }
             return answer(number, .failed(error))
         }
-        let within = Duration.milliseconds(min(max(Int64(milliseconds), 1), APILimits.timeoutMillisecondsMaximum))
         let (loop, connection) = (context.eventLoop, NIOLoopBound(self, eventLoop: context.eventLoop))
         let respond: @Sendable (FileAnswer) -> Void = { answer in loop.execute { connection.value.ended(number, answer) } }
         let finish = operation.rollbackTarget == nil ? respond : auditing(operation, in: session, then: respond)
@@ -191,6 +221,20 @@ final class OperationsConnection: ChannelDuplexHandler {
                 operation, session: session, payload: payload, within: within, token: token, isSecure: gate.isSecure, then: finish)
             ?? gate.service.submit(operation, session: session, payload: payload, within: within, then: finish)
         pending[number]?.giveUp = giveUp
+    }
+
+    /// Refuses a change that may be past its timeout: its client has given up, and may have made others.
+    private static func timeLeft(for operation: FileOperation, of request: Received) throws(FileFailure) -> Duration {
+        if operation.changesNothing { return request.timeout }
+        if case .close(_, abandon: true) = operation { return request.timeout }
+        try PauseGuard(limit: request.timeout).admit(operation.name)
+        let left = request.timeout - request.arrival.duration(to: .now)
+        guard left > .zero else {
+            throw FileFailure(
+                .timedOut, operation: operation.name, object: operation.object, cause: "the request timed out before it was read",
+                hint: "nothing was changed; send it again")
+        }
+        return left
     }
 
     private func auditEvent(_ kind: AuditEvent.Kind) -> AuditEvent {

@@ -45,7 +45,7 @@ struct Payload: Sendable {
         var pieces = request.http.body.makeAsyncIterator()
         while true {
             let piece: ByteBuffer?
-            do { piece = try await pieces.next() } catch { throw Self.incomplete }
+            do { piece = try await pieces.next() } catch { throw error as? S3Error ?? Self.incomplete }
             guard let piece else { break }
             var full: [ByteBuffer] = []
             func take(_ bytes: UnsafeRawBufferPointer) {

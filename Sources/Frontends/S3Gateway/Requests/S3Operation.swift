@@ -9,6 +9,14 @@ enum S3Operation {
     case getObjectTagging, putObjectTagging, deleteObjectTagging, getObjectACL, putACL, getObjectLock
     case createUpload, uploadPart, completeUpload, abortUpload, listParts, listUploads
 
+    /// Whether the body is content, which may take any time to arrive.
+    var isUpload: Bool {
+        switch self {
+        case .putObject, .uploadPart: true
+        default: false
+        }
+    }
+
     /// Query parameters that do not select an operation.
     private static let arguments: Set<String> = [
         "list-type", "prefix", "delimiter", "marker", "max-keys", "continuation-token", "start-after", "fetch-owner", "encoding-type",
