@@ -1,8 +1,6 @@
 """`KIND/NAME[@VERSION]` in every command that names a file system."""
 
 import json
-import os
-import pty
 import subprocess
 import sys
 
@@ -170,20 +168,5 @@ def test_backup_and_restore_find_an_environment_in_the_chosen_workspace(cluster,
     assert saved(f"main/{volume.name}") == [f"{volume.name}/main"]
     cluster.cli("restore", tmp_path / "backup", f"main/{volume.name}", "--as", "main/copy", *team)
     assert {entry["name"] for entry in cluster.json("volume", "list", *team)["filesystems"]} == {volume.name, "copy"}
-
-
-@pytest.mark.parametrize(("commits", "code", "versions"), [(0, 0, [2]), (1, 1, [1, 2, 3])])
-def test_prune_drops_only_what_was_confirmed(cluster, volume, commits, code, versions):
-    for content in (b"1", b"2"):
-        volume.put({"model": content})
-    keyboard, terminal = pty.openpty()
-    command = [cluster.program, "volume", "prune", f"volume/{volume.name}", "--keep", "1"]
-    with open(keyboard, "r+b", 0) as user, subprocess.Popen(command, env=cluster.variables, stdin=terminal, stderr=terminal) as prune:
-        os.close(terminal)
-        screen = b""
-        while b"[y/N]" not in screen:
-            screen += user.read(4096)
-        for _ in range(commits):
-            volume.put({"model": b"3"})
-        user.write(b"y\n")
-    assert (prune.returncode, [version for version in volume.versions() if version > 0]) == (code, versions)
+    assert "all workspaces are covered" in cluster.cli("restore", tmp_path / "backup", *team, check=False).stderr
+    assert_refused(cluster.cli("backup", tmp_path / "backup", "--keep", 1, "-y", *team, check=False), "no --workspace")

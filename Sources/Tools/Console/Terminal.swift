@@ -83,4 +83,15 @@ package enum Terminal {
         let answer = readLine()?.lowercased() ?? ""
         guard answer == "y" || answer == "yes" else { throw CommandFailure(operation, object, "not confirmed; nothing was changed") }
     }
+
+    /// As `confirm`, for a question about state that others can change while the prompt is open. `isUnchanged` reads it again.
+    package static func confirm(
+        _ question: String, yes: Bool, operation: String, object: String, isUnchanged: () async throws -> Bool
+    ) async throws {
+        if yes { return }
+        try confirm(question, yes: false, operation: operation, object: object)
+        guard try await isUnchanged() else {
+            throw CommandFailure(operation, object, "what you confirmed has changed meanwhile", hint: "nothing was done; run it again")
+        }
+    }
 }

@@ -10,10 +10,12 @@ import Primitives
 /// `atoll node recover`: removes lost nodes, and rebuilds each group that has no majority without them. Running it again resumes it.
 package struct MajorityRecovery {
     private let operation = SurvivingNodes.operation
+    private let names: [String]
     private let survivors: SurvivingNodes
     private var filesystems: [GroupID: FilesystemReport]
 
     package init(_ cluster: ClusterNodes, without names: [String]) async throws {
+        self.names = names
         survivors = try await SurvivingNodes(cluster, without: names)
         filesystems = try await Self.filesystems(survivors)
     }
@@ -30,7 +32,12 @@ package struct MajorityRecovery {
         await describeContent(of: preview)
         guard !preview.items.isEmpty || !survivors.unremoved.isEmpty else { return try finish(preview, "There is nothing to rebuild.") }
         if isDryRun { return Terminal.line("Nothing was changed.") }
-        try Terminal.confirm("Recover? This cannot be undone.", yes: isConfirmed, operation: operation, object: "cluster")
+        try await Terminal.confirm("Recover? This cannot be undone.", yes: isConfirmed, operation: operation, object: "cluster") {
+            let (current, known) = (try await plan(), try await Self.filesystems(survivors))
+            return Set(current.items.map(\.group)) == Set(preview.items.map(\.group)) && Set(known.keys) == Set(filesystems.keys)
+        }
+        // A node can return during the prompt or the check of the content.
+        _ = try await SurvivingNodes(survivors.cluster, without: names)
 
         try await survivors.perform(.fence(survivors.lost))
         // The catalog comes first: it starts the other replicas, and removes the nodes.

@@ -37,22 +37,36 @@ package enum NodeRetirement {
         )
     }
 
-    /// Lists on standard error the file systems that lose their majority or some content with the node, and those that cannot be checked.
-    /// Returns their number, plus one if its changes over NFS cannot be checked.
+    /// What is lost, or may be, with a node.
+    package struct Losses {
+        fileprivate var node: NodeID?
+        fileprivate var filesystems: Set<FilesystemID> = []
+        fileprivate var hasUncheckedChanges = false
+
+        package var isEmpty: Bool { filesystems.isEmpty && !hasUncheckedChanges }
+
+        package func covers(_ other: Losses) -> Bool {
+            node == other.node && filesystems.isSuperset(of: other.filesystems) && (hasUncheckedChanges || !other.hasUncheckedChanges)
+        }
+    }
+
+    /// Passes to `show` the file systems that lose their majority or some content with the node, and those that cannot be checked.
     /// Without `force` it fails if data would be lost: other nodes may have failed since the drain.
-    package static func listLosses(withoutNode name: String, force: Bool, _ client: APIClient) async throws -> Int {
+    package static func listLosses(withoutNode name: String, force: Bool, _ client: APIClient, show: (String) -> Void) async throws
+        -> Losses
+    {
         let nodes = try await client.nodes()
         let members = nodes.filter { $0.state != "removed" }
         let numbered = members.first { name == "\($0.id.rawValue)" || name == "\($0.id)" }
         // The removal itself reports an unknown node, and one that is not drained.
-        guard let node = members.first(where: { $0.name == name }) ?? numbered, force || node.state == "drained" else { return 0 }
+        guard let node = members.first(where: { $0.name == name }) ?? numbered, force || node.state == "drained" else { return Losses() }
         let remaining = Set(members.map(\.id)).subtracting([node.id])
         let (filesystems, present) = (try await client.filesystems(fresh: true), try await client.presentVoters())
         let lost = filesystems.filter { filesystem in
             let voters = present[filesystem.id] ?? filesystem.voters
             return voters.contains(node.id) && 2 * voters.count(where: remaining.contains) <= voters.count
         }
-        list(lost.map { ($0, "") }, "Without \(node.name), these file systems have no majority of their voters and are lost:")
+        list(lost.map { ($0, "") }, "Without \(node.name), these file systems have no majority of their voters and are lost:", show)
         var (endangered, unchecked): ([(FilesystemReport, String)], [(FilesystemReport, String)]) = ([], [])
         let others = filesystems.filter { filesystem in !lost.contains { $0.id == filesystem.id } }
         for (filesystem, outcome) in try await ContentChecks.run(others, client, within: .seconds(600)) {
@@ -64,26 +78,27 @@ package enum NodeRetirement {
             case .failure(let failure): if !failure.needsUpgradeToSurvey { unchecked.append((filesystem, ": \(failure.cause)")) }
             }
         }
-        list(endangered, "\(node.name) may have the last copies of content of these file systems:")
-        list(unchecked, "The content of these file systems could not be checked:")
+        list(endangered, "\(node.name) may have the last copies of content of these file systems:", show)
+        list(unchecked, "The content of these file systems could not be checked:", show)
         var isUnchecked = false
         if node.endpoints.contains(where: { $0.name == "nfs" }) {
             isUnchecked = try await client.members().contains { $0.id == node.id && $0.status == "alive" } == false || force
         }
-        if isUnchecked { Terminal.error("Only \(node.name) has its unpublished changes over NFS, if any. They were not checked.") }
+        if isUnchecked { show("Only \(node.name) has its unpublished changes over NFS, if any. They were not checked.") }
         guard force || endangered.isEmpty else {
             throw CommandFailure(
                 "node remove", name, "it may have the last copies of some content",
                 hint: "start the nodes that are down, or undo the drain; `--force` gives that content up")
         }
-        return lost.count + endangered.count + unchecked.count + (isUnchecked ? 1 : 0)
+        let listed = lost + (endangered + unchecked).map(\.0)
+        return Losses(node: node.id, filesystems: Set(listed.map(\.id)), hasUncheckedChanges: isUnchecked)
     }
 
-    private static func list(_ filesystems: [(FilesystemReport, String)], _ title: String) {
-        if !filesystems.isEmpty { Terminal.error(title) }
+    private static func list(_ filesystems: [(FilesystemReport, String)], _ title: String, _ show: (String) -> Void) {
+        if !filesystems.isEmpty { show(title) }
         for (filesystem, note) in filesystems {
             let line = "  \(filesystem.id.kind.noun) '\(filesystem.label)' in \(filesystem.environment) (\(filesystem.id))\(note)"
-            Terminal.error(Terminal.escaped(line))
+            show(Terminal.escaped(line))
         }
     }
 

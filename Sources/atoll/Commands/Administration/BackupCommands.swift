@@ -1,5 +1,6 @@
 import ArgumentParser
 import Backup
+import Console
 
 /// The arguments that `backup` and `restore` share.
 struct BackupOptions: ParsableArguments {
@@ -28,8 +29,11 @@ struct BackupOptions: ParsableArguments {
         guard !directory.isEmpty else { throw ValidationError("the backup directory is an empty string") }
     }
 
-    var selection: BackupSelection {
-        BackupSelection(names: names, environment: scope.name, workspace: scope.chosen, isOneEnvironment: scope.env != nil)
+    func selection() -> BackupSelection {
+        if names.isEmpty, scope.env == nil, scope.workspace != nil {
+            Terminal.error("note: without names or --env, --workspace has no effect, and all workspaces are covered")
+        }
+        return BackupSelection(names: names, environment: scope.name, workspace: scope.chosen, isOneEnvironment: scope.env != nil)
     }
 }
 
@@ -85,6 +89,9 @@ struct BackupCommand: AsyncParsableCommand {
         guard !deletes || !(list || verify || noClone || !options.names.isEmpty || options.scope.env != nil) else {
             throw ValidationError("--keep and --forget only delete backups; they take no names, --env, --list, --verify or --no-clone")
         }
+        guard !deletes || options.scope.workspace == nil else {
+            throw ValidationError("--keep and --forget delete the backups of all workspaces; they take no --workspace")
+        }
         guard !noClone || !(list || verify) else { throw ValidationError("--no-clone does not apply to --list or --verify") }
         guard !(list && verify) else { throw ValidationError("--list and --verify are mutually exclusive; specify only one") }
         guard options.names.isEmpty || !(list || verify) else { throw ValidationError("--list and --verify take no file system names") }
@@ -101,7 +108,7 @@ struct BackupCommand: AsyncParsableCommand {
         if deletes { return try await ForgetJob(place, keep: keep, named: forget, isConfirmed: confirm.yes, json: options.json).run() }
         if list { return try await BackupInspection.list(place, json: options.json) }
         if verify { return try await BackupInspection.verify(place, backup: from, json: options.json) }
-        try await BackupJob(place, selection: options.selection, mayClone: !noClone, json: options.json)
+        try await BackupJob(place, selection: options.selection(), mayClone: !noClone, json: options.json)
             .run(on: options.cluster, region: options.region)
     }
 }
@@ -127,7 +134,7 @@ struct RestoreCommand: AsyncParsableCommand {
 
     func run() async throws {
         let place = try BackupPlace(options.directory, keyFile: options.keyFile, "restore")
-        var job = RestoreJob(place, selection: options.selection, backup: from, newName: newName, json: options.json)
+        var job = RestoreJob(place, selection: options.selection(), backup: from, newName: newName, json: options.json)
         (job.replicateTo, job.onDemand) = (regions.stored, regions.cached)
         try await job.run(on: options.cluster, region: options.region)
     }

@@ -91,17 +91,20 @@ struct NodeRemove: AsyncParsableCommand {
 
     func run() async throws {
         let operation = "node remove"
-        var endangered = 0
+        var isEndangered = false
         let (report, directory) = try await Connection.run(cluster, .any, operation) { connection in
-            endangered = try await NodeRetirement.listLosses(withoutNode: node, force: force, connection.client)
+            let losses = try await NodeRetirement.listLosses(withoutNode: node, force: force, connection.client) { Terminal.error($0) }
+            isEndangered = !losses.isEmpty
             let question =
                 force ? "Force removal of \(node)? Data stored only on this node will be lost." : "Remove \(node)? Its id cannot be reused."
-            try Terminal.confirm(question, yes: confirm.yes, operation: operation, object: node)
+            try await Terminal.confirm(question, yes: confirm.yes, operation: operation, object: node) {
+                losses.covers(try await NodeRetirement.listLosses(withoutNode: node, force: force, connection.client) { _ in })
+            }
             return (try await connection.client.removeNode(node, force: force), connection.directory)
         }
         if let directory { try await NodeRetirement.forget(report, directory) }
         if output.json { return Show.json { report.write(to: &$0) } }
-        let directoryNote = endangered > 0 ? "may hold the last copies of what is listed above" : "may be deleted"
+        let directoryNote = isEndangered ? "may hold the last copies of what is listed above" : "may be deleted"
         Terminal.line("\(report.name) (\(report.id)) is removed. Its data directory \(directoryNote).")
     }
 }

@@ -70,8 +70,16 @@ struct AppStop: AsyncParsableCommand {
             if let filesystem = FilesystemID(app.hasPrefix("nfs/") ? String(app.dropFirst(4)) : app) {
                 return try await stop(filesystem, connection)
             }
-            try Terminal.confirm(
-                "Stop the app '\(app)'? Its ephemeral file systems will be deleted.", yes: confirm.yes, operation: "app stop", object: app)
+            func running() async throws -> Set<AppID> {
+                Set(
+                    try await connection.client.apps(environment: target.environment).filter { $0.name == app && $0.stopped == nil }.map(
+                        \.id))
+            }
+            let named = confirm.yes ? [] : try await running()
+            let question = "Stop the app '\(app)'? Its ephemeral file systems will be deleted."
+            try await Terminal.confirm(question, yes: confirm.yes, operation: "app stop", object: app) {
+                try await running().isSubset(of: named)
+            }
             let ended: (apps: [String], filesystems: [String])
             do throws(FileFailure) { ended = try await connection.client.stopApp(app, environment: target.environment) } catch {
                 guard error.code == .notFound,

@@ -55,20 +55,36 @@ struct VolumePrune: AsyncParsableCommand {
             let volume = try await verb.find(name, connection)
             let names = FailureNames(volume, verb.operation)
             if !dryRun, !confirm.yes {
-                let preview: PruneReport = try await names.run { try await connection.client.prune(volume.id, rule, dryRun: true) }
+                let preview: Preview = try await names.run { try await self.preview(rule, volume, verb, connection) }
                 guard preview.removed.versions > 0 else { return show(PruneReport(removed: preview.removed, isDryRun: false), volume) }
-                try Terminal.confirm(
-                    "Irrevocably drop \(Self.summary(preview.removed, volume))?", yes: false, operation: verb.operation, object: name)
-                let current: PruneReport = try await names.run { try await connection.client.prune(volume.id, rule, dryRun: true) }
-                guard current.removed == preview.removed else {
-                    throw CommandFailure(
-                        verb.operation, name, "the history has changed, and it would now drop \(Self.summary(current.removed, volume))",
-                        hint: "nothing was dropped; run it again, or add --yes")
+                let question = "Irrevocably drop \(Self.summary(preview.removed, volume))?"
+                try await Terminal.confirm(question, yes: false, operation: verb.operation, object: name) {
+                    try await names.run { try await self.preview(rule, volume, verb, connection) } == preview
                 }
             }
             let report: PruneReport = try await names.run { try await connection.client.prune(volume.id, rule, dryRun: dryRun) }
             show(report, volume)
         }
+    }
+
+    /// Equal numbers can stand for other versions if a tag has moved, or a commit has shifted the versions to keep.
+    private struct Preview: Equatable {
+        let removed: PruneEstimate
+        let tagged: Set<VersionID>
+        let newest: VersionID?
+    }
+
+    private func preview(_ rule: PruneRule, _ volume: FilesystemReport, _ verb: FilesystemVerb, _ connection: Connection) async throws
+        -> Preview
+    {
+        let newest =
+            keep == nil
+            ? nil
+            : try await verb.session(volume, connection, readOnly: true) { files -> VersionID? in
+                if case .session(let status) = try await files.perform(.sessionStatus).value { status.version } else { nil }
+            }
+        let tagged = Set(try await connection.client.tags(of: volume.id).map(\.version))
+        return Preview(removed: try await connection.client.prune(volume.id, rule, dryRun: true).removed, tagged: tagged, newest: newest)
     }
 
     private func show(_ report: PruneReport, _ volume: FilesystemReport) {
