@@ -1,15 +1,19 @@
-"""What a mount of a network file system does after an outage in which calls have timed out, or its locks have lapsed."""
+"""What a mount does after an outage in which calls have timed out, or its locks have lapsed."""
 
+import contextlib
 import fcntl
 import os
+import signal
 import sqlite3
 import threading
+import time
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
 from clusters import wait_for
 from descriptors import outcome
-from mounts import HOME, LOCAL, together
+from mounts import HOME, LOCAL, LOCAL_NODE, MANUAL, together
 
 FAILING = ("--on-unreachable", "fail", "--timeout", 1)
 
@@ -87,3 +91,85 @@ def test_a_wal_commit_fails_after_another_host_has_taken_the_database(create, fa
     assert second.execute("select name from rows").fetchall() == [("second",)]
     for connection in (first, second):
         connection.close()
+
+
+@contextlib.contextmanager
+def paused(cluster):
+    process = next(node["pid"] for node in cluster.nodes if node["name"] == LOCAL_NODE)
+    os.kill(process, signal.SIGSTOP)
+    try:
+        yield
+    finally:
+        os.kill(process, signal.SIGCONT)
+
+
+def write(path):
+    with open(path, "wb") as file:
+        file.write(b"new")
+        file.flush()
+        os.fsync(file.fileno())
+
+
+#: A change that times out, a later call, and the volume if both are applied in that order.
+UNDECIDED = {
+    "unlink": (lambda root: os.unlink(root / "d/a"), write, {"d/a": b"new"}),
+    "rename": (lambda root: os.rename(root / "d/a", root / "d/b"), write, {"d/a": b"new", "d/b": b"old"}),
+    "directory": (lambda root: os.rename(root / "d", root / "e"), write, {"e/a": b"old"}),
+    "truncate": (lambda root: os.rename(root / "d/a", root / "d/b"), lambda path: os.truncate(path, 0), {"d/b": b"old"}),
+}
+
+
+@pytest.mark.parametrize("is_open", [True, pytest.param(False, marks=pytest.mark.long)])
+@pytest.mark.parametrize("case", [name if name == "unlink" else pytest.param(name, marks=pytest.mark.long) for name in UNDECIDED])
+def test_a_name_that_a_timed_out_change_takes_away_leads_to_no_file(cluster, volume, case, is_open):
+    change, later, expected = UNDECIDED[case]
+    volume.put({"d/a": b"old"})
+    point = volume.mount(*MANUAL, "--on-unreachable", "fail", "--timeout", 2)
+    assert (point / "d/a").read_bytes() == b"old" and not (point / "d/b").exists() and not (point / "e").exists()
+    with ThreadPoolExecutor() as pool, open(point / "d/a", "rb") if is_open else contextlib.nullcontext():
+        with paused(cluster):
+            assert outcome(change, point) == "ETIMEDOUT"
+            call = pool.submit(outcome, later, point / "d/a")
+            time.sleep(0.3)
+        error = call.result()
+    wait_for(lambda: outcome(os.mkdir, point / "probe") in (None, "EEXIST"))
+    if error == "ETIMEDOUT":
+        error = outcome(later, point / "d/a")
+    assert error == (None if "d/a" in expected else "ENOENT")
+    cluster.cli("volume", "commit", point)
+    assert volume.published() == expected
+
+
+@pytest.mark.long
+def test_an_append_leaves_no_gap_after_a_truncation_that_timed_out(cluster, volume):
+    point = volume.mount(*MANUAL, "--on-unreachable", "fail", "--timeout", 2)
+    log = os.open(point / "log", os.O_RDWR | os.O_CREAT | os.O_APPEND)
+    os.write(log, b"old")
+    os.fsync(log)
+    with paused(cluster):
+        assert outcome(os.ftruncate, log, 0) == "ETIMEDOUT"
+        appended = outcome(os.write, log, b"new")
+    outcome(os.close, log)
+    assert appended == "EIO"
+    wait_for(lambda: (point / "log").read_bytes() == b"")
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("attempt", range(5))
+def test_no_open_reaches_a_file_while_the_kernel_drops_its_name(cluster, volume, attempt):
+    volume.put({"d/a": b"old"})
+    point = volume.mount(*MANUAL, "--on-unreachable", "fail", "--timeout", 2)
+    resumed = threading.Event()
+
+    def open_after(delay):
+        resumed.wait()
+        time.sleep(delay)
+        return outcome(lambda: os.close(os.open(point / "d/a", os.O_WRONLY)))
+
+    with open(point / "d/a", "rb"), ThreadPoolExecutor(200) as pool:
+        opens = [pool.submit(open_after, number / 5_000) for number in range(200)]
+        with paused(cluster):
+            removal = outcome(os.unlink, point / "d/a")
+            time.sleep(0.3)
+        resumed.set()
+        assert (removal, {call.result() for call in opens} - {"ENOENT", "ETIMEDOUT"}) == ("ETIMEDOUT", set())

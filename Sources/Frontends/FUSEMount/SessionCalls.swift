@@ -18,6 +18,7 @@ final class SessionCalls: Sendable {
     /// The same session, if it is a volume's.
     let volume: CachingSession?
     let resolver: NodeResolver?
+    let undecided: UndecidedNames?
     /// Receives the paths of each change.
     let didChange = Hook<@Sendable (FilePath) -> Void>()
     /// Receives the work that no program waited for, with its node.
@@ -27,6 +28,7 @@ final class SessionCalls: Sendable {
     init(_ session: any MountableSession, inodes: Inodes) {
         (self.session, self.inodes, volume) = (session, inodes, session as? CachingSession)
         resolver = volume.map { NodeResolver($0, inodes: inodes) }
+        undecided = volume.map(UndecidedNames.init)
     }
 
     /// For an operation that is the same in every snapshot, or on a network file system.
@@ -56,6 +58,7 @@ final class SessionCalls: Sendable {
             let operation = try build(nodes)
             let isRetired = nodes.contains(where: \.isRetired)
             guard !isRetired || !operation.isChange && volume != nil else { throw .moved(operation) }
+            try await undecided?.admit(operation)
             defer { note(operation) }
             do throws(FileFailure) {
                 guard let volume else {
@@ -70,7 +73,8 @@ final class SessionCalls: Sendable {
                     }
                 return Reply(value: reply.outcome.value, data: reply.data, snapshot: snapshot)
             } catch {
-                if volume == nil, error.isUndecided, operation.changesContent, let file = numbers.last { didLeaveUndecided(file) }
+                if error.isUndecided { undecided?.didTimeOut(operation) }
+                if error.isUndecided, operation.changesContent, let file = numbers.last { didLeaveUndecided(file) }
                 guard error.isMove, !isRetired, attempt < Self.attempts else { throw error }
                 if attempt > 2 { try? await Task.sleep(for: .milliseconds(attempt)) }
             }

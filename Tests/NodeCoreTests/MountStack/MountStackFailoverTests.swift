@@ -51,6 +51,25 @@ import Testing
         }
     }
 
+    /// The removal's caller is killed while its request is unanswered. The mount then repeats the request.
+    @Test func anAbandonedRemovalPrecedesALaterWrite() async throws {
+        try await run { cluster, mount in
+            try await mount.put([1], as: "file")
+            try await mount.commit()
+            cluster.injectOnce(.silence(arrives: false)) { $0.name == "remove" }
+            let removal = Task { try await mount.remove("file") }
+            while !cluster.hasSilencedCall { try await Task.sleep(for: .milliseconds(1)) }
+            removal.cancel()
+            #expect(await code { try await removal.value } == .timedOut)
+            let write = Task { try await mount.put(large, as: "file") }
+            try await Task.sleep(for: .milliseconds(200))
+            cluster.breakConnections()
+            try await write.value
+            let version = try await mount.commit().version
+            #expect(cluster.content(of: "file", in: cluster.state(atLeast: version).tree) == large)
+        }
+    }
+
     /// The successor replays the commit's changes, because no checkpoint has followed it.
     @Test func aFailoverDuringAReloadDoesNotFindTheLastCommitStaged() async throws {
         try await run { cluster, mount in

@@ -55,9 +55,13 @@ final class SnapshotRenewal: Sendable {
         }
     }
 
+    /// Returns whether a removal or rename had timed out. The kernel's names then show its outcome.
+    func settleNames() async throws(FileFailure) -> Bool { try await calls.undecided?.settle { await renew() } ?? false }
+
     /// Notices the moves that no request of this mount has made, as when a failover loses changes. Runs until it is cancelled.
     func run() async {
         while (try? await Task.sleep(for: .milliseconds(100))) != nil {
+            _ = try? await settleNames()
             await renew()
             await keepViews(always: false)
         }

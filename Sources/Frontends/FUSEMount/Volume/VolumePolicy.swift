@@ -46,6 +46,8 @@ struct VolumePolicy: MountPolicy {
 
     /// Opens of a new snapshot's files wait until no name leads to the old one. A program that has read new content then finds no old.
     func willOpen(_ number: UInt64) async throws(FileFailure) {
+        // After ESTALE the kernel looks the path up again, and repeats the open.
+        if try await renewal?.settleNames() == true { throw .refused(.stale, "open", "an earlier removal or rename timed out") }
         let node = try await calls.resolved(number)
         if !node.isRetired { await renewal?.renew(upTo: node.firstEpoch) }
     }

@@ -22,6 +22,7 @@ extension SessionEndpoint {
         }
         for handle in unflushed { try await flushImplicitly(handle, for: operation) }
         guard let scope else {
+            if operation.readsNames { try await awaitAbandonedChanges(before: operation) }
             guard let view, operation.readsView, snapshot.acceptsMountSteps else { return try await insistently(operation, nil, nil) }
             return try await insistently(.mount(.inView(view, operation)), nil, nil)
         }
@@ -29,6 +30,15 @@ extension SessionEndpoint {
         if case .write(let handle, _) = operation, isOverUnflushedLimit(handle) { try await flushImplicitly(handle, for: operation) }
         await boundJournal()
         return reply
+    }
+
+    /// A caller that saw the names from before such a change would take it for failed, and could write to a file that it then removes.
+    private func awaitAbandonedChanges(before operation: FileOperation) async throws(FileFailure) {
+        let end = timeoutPolicy.end
+        while state.withLock({ $0.volume.abandonedInTree > 0 }) {
+            guard end.map({ .now < $0 }) ?? true else { throw timedOut(operation) }
+            do { try await Task.sleep(for: .milliseconds(10)) } catch { throw Self.cancelled(operation) }
+        }
     }
 
     /// If it is refused, the handle's further writes and flushes fail too.
@@ -46,6 +56,8 @@ extension SessionEndpoint {
         var (batch, closes) = (UInt64?.none, false)
         if case .batch(let changes) = operation { batch = changes.id }
         if case .close = operation { closes = true }
+        // The cache that sends a batch already shows its changes.
+        let isInTree = if case .tree = scope { batch == nil } else { false }
         let work: Uninterrupted<FileReply>
         if let batch, let earlier = state.withLock({ $0.volume.batch?.id == batch ? $0.volume.batch?.work : nil }) {
             work = earlier
@@ -56,9 +68,9 @@ extension SessionEndpoint {
             work.start(
                 { [self] () async throws(FileFailure) in
                     try await applyInTurn(operation, payload, in: scope, work, view: view)
-                }, whenAbandoned: { [self] reply in await endAbandoned(reply?.outcome.value) })
+                }, whenAbandoned: { [self] reply in await endAbandoned(reply?.outcome.value, inTree: isInTree) })
         }
-        return try await outcome(of: work, operation, until: timeoutPolicy.end)
+        return try await outcome(of: work, operation, until: timeoutPolicy.end, inTree: isInTree)
     }
 
     /// An open that finds the node's handle table full leaves its turn, so that closes can pass it.
@@ -80,21 +92,34 @@ extension SessionEndpoint {
         }
     }
 
-    func outcome<Value>(of work: Uninterrupted<Value>, _ operation: FileOperation, until end: ContinuousClock.Instant?)
+    func outcome<Value>(
+        of work: Uninterrupted<Value>, _ operation: FileOperation, until end: ContinuousClock.Instant?, inTree: Bool = false
+    )
         async throws(FileFailure) -> Value
     {
-        if let result = await work.result(until: end, willContinue: { state.withLock { $0.volume.abandoned += 1 } }) {
-            return try result.get()
+        let result = await work.result(until: end) {
+            state.withLock { state in
+                state.volume.abandoned += 1
+                if inTree { state.volume.abandonedInTree += 1 }
+            }
         }
-        guard !Task.isCancelled else { throw Self.cancelled(operation) }
-        throw FileFailure(
+        guard let result else { throw Task.isCancelled ? Self.cancelled(operation) : timedOut(operation) }
+        return try result.get()
+    }
+
+    private func timedOut(_ operation: FileOperation) -> FileFailure {
+        FileFailure(
             .timedOut, operation: operation.name, object: delegate.role, cause: "no node in \(nodes.region) responded in time",
             hint: "see `atoll status`")
     }
 
     /// Caches have not seen the change, and no caller will close the file that it may have opened.
-    func endAbandoned(_ value: FileValue?) async {
-        state.withLock { ($0.volume.abandoned, $0.volume.snapshot.epoch) = ($0.volume.abandoned - 1, $0.volume.snapshot.epoch + 1) }
+    func endAbandoned(_ value: FileValue?, inTree: Bool = false) async {
+        state.withLock { state in
+            state.volume.abandoned -= 1
+            if inTree { state.volume.abandonedInTree -= 1 }
+            state.volume.snapshot.epoch += 1
+        }
         if case .opened(let handle, _) = value { _ = try? await performOnVolume(.close(handle: handle, abandon: true), nil) }
     }
 
@@ -293,6 +318,10 @@ extension FileOperation {
             batch.changes.allSatisfy { if case .operation(let change) = $0.action { change.leavesContent } else { false } }
         default: false
         }
+    }
+
+    fileprivate var readsNames: Bool {
+        if case .list = self { true } else { paths.contains { !$0.components.isEmpty } }
     }
 
     fileprivate var needsHandle: Bool {

@@ -34,6 +34,8 @@ struct VolumeState: Sendable {
     var isAdopted = false
     /// Changes in flight whose callers have given up.
     var abandoned = 0
+    /// Those of them that may change names.
+    var abandonedInTree = 0
     /// The node shows a version of which the client has no checkpoint yet. Replies wait.
     var isMoving = false
 
