@@ -185,14 +185,13 @@ extension TestCluster {
             return
         }
         var bytes = [UInt8](repeating: 0, count: Int(length))
-        for (position, byte) in under.enumerated() where UInt64(position) >= offset && UInt64(position) < offset + UInt64(length) {
-            bytes[position - Int(offset)] = byte
-        }
+        let inline = under.dropFirst(Int(clamping: offset)).prefix(Int(length))
+        bytes.replaceSubrange(0..<inline.count, with: inline)
         for extent in extents {
             let raw = host.readable(extent.chunk.id)!
-            for place in max(extent.offset, offset)..<min(extent.end, offset + UInt64(length)) {
-                bytes[Int(place - offset)] = raw[Int(place - extent.offset) + Int(extent.chunkOffset)]
-            }
+            let range = max(extent.offset, offset)..<min(extent.end, offset + UInt64(length))
+            let (from, to) = (Int(range.lowerBound - extent.offset) + Int(extent.chunkOffset), Int(range.lowerBound - offset))
+            bytes.replaceSubrange(to..<to + range.count, with: raw[from..<from + range.count])
         }
         post(.bytesRead(token, host.insert(bytes)), to: node, after: .microseconds(200))
     }

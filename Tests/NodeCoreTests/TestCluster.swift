@@ -81,7 +81,6 @@ final class TestCluster {
 
     private struct Item {
         let at: Instant
-        let order: UInt64
         let node: Int
         let run: UInt64
         let event: Event
@@ -90,8 +89,8 @@ final class TestCluster {
     private(set) var now = Instant(nanoseconds: 1_000_000_000)
     private(set) var hosts: [Host] = []
     var regionOf: [RegionID]
-    private var heap: [Item] = []
-    private var order: UInt64 = 0
+    /// The next event is last. Events of one instant leave in the order in which they were posted.
+    private var queue: [Item] = []
     var timerSerial: UInt64 = 0
     /// Round trips between regions, in milliseconds; 1 within one.
     let distance: (String, String) -> Int
@@ -257,46 +256,25 @@ final class TestCluster {
 
     func index(of node: NodeID) -> Int { Int(node.rawValue) - 1 }
 
-    // MARK: The heap
+    // MARK: The queue
 
     func post(_ event: Event, to node: Int, after delay: Duration) {
-        order += 1
-        heap.append(Item(at: now + delay, order: order, node: node, run: hosts[node].run, event: event))
-        var child = heap.count - 1
-        while child > 0, Self.precedes(heap[child], heap[(child - 1) / 2]) {
-            heap.swapAt(child, (child - 1) / 2)
-            child = (child - 1) / 2
+        let item = Item(at: now + delay, node: node, run: hosts[node].run, event: event)
+        var (low, high) = (0, queue.count)
+        while low < high {
+            let middle = (low + high) / 2
+            if queue[middle].at.nanoseconds > item.at.nanoseconds { low = middle + 1 } else { high = middle }
         }
-    }
-
-    private static func precedes(_ a: Item, _ b: Item) -> Bool { (a.at, a.order) < (b.at, b.order) }
-
-    private func pop() -> Item? {
-        guard let top = heap.first else { return nil }
-        let last = heap.removeLast()
-        if !heap.isEmpty {
-            heap[0] = last
-            var parent = 0
-            while true {
-                var least = parent
-                for child in [2 * parent + 1, 2 * parent + 2] where child < heap.count && Self.precedes(heap[child], heap[least]) {
-                    least = child
-                }
-                if least == parent { break }
-                heap.swapAt(parent, least)
-                parent = least
-            }
-        }
-        return top
+        queue.insert(item, at: low)
     }
 
     /// Runs until `isDone`, or for `limit` of virtual time; says whether it was done.
     @discardableResult
     func run(for limit: Duration, until isDone: () -> Bool = { false }) -> Bool {
         let end = now + limit
-        while let next = heap.first, next.at <= end {
+        while !queue.isEmpty, queue[queue.count - 1].at <= end {
             if isDone() { return true }
-            let item = pop()!
+            let item = queue.removeLast()
             now = item.at
             guard hosts[item.node].isUp, hosts[item.node].run == item.run else { continue }
             if held[item.node] != nil {
