@@ -137,7 +137,8 @@ let package = Package(
         core(.core, "Catalog", ["Primitives"]),
         core(.core, "Consensus", ["Primitives"]),
         core(.core, "Namespace", ["Primitives"]),
-        core(.core, "FileServer", ["Primitives", "FileAPI", "Namespace"]),
+        // Optimising it, or Workloads, would cost the build more time than it saves the tests.
+        module(.core, "FileServer", ["Primitives", "FileAPI", "Namespace"], settings: strict),
         core(.core, "Membership", ["Primitives"]),
         core(.core, "Placement", ["Primitives", "Catalog"]),
         core(.core, "NodeCore", ["Primitives", "FileAPI", "Catalog", "Consensus", "Namespace", "FileServer", "Membership", "Placement"]),
@@ -183,7 +184,7 @@ let package = Package(
                 nioCore, nioPosix, nioTLS,
             ]),
 
-        core(.lab, "Workloads", ["Primitives", "FileAPI", "FileTrace"]),
+        module(.lab, "Workloads", ["Primitives", "FileAPI", "FileTrace"], settings: strict),
         module(.lab, "Reports", ["Primitives", "Workloads"]),
         core(
             .lab, "Simulation",
