@@ -92,3 +92,28 @@ def test_a_recovery_spares_a_node_that_has_returned(deploy):
     assert (confirm(deployment, *recover, meanwhile=return_only), removed()) == (1, set())
     lose(deployment, lost[0])
     assert (confirm(deployment, *recover), removed()) == (0, {"node-2", "node-3"})
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("is_encrypted", [False, True])
+def test_backups_are_deleted_only_from_the_directory_that_was_shown(deploy, tmp_path, is_encrypted):
+    deployment, place = deploy().start(), tmp_path / "backups"
+    deployment.cli("volume", "create", "data")
+    (key := tmp_path / "key").write_bytes(os.urandom(32))
+    key.chmod(0o600)
+    backup = ["backup", place, *(["--key-file", key] if is_encrypted else [])]
+
+    def fill():
+        for _ in range(2):
+            deployment.cli(*backup)
+
+    def replace():
+        place.rename(tmp_path / "earlier")
+        fill()
+
+    def count():
+        return len(deployment.json(*backup, "--list")["backups"])
+
+    fill()
+    assert (confirm(deployment, *backup, "--keep", 1, meanwhile=replace), count()) == (1, 2)
+    assert (confirm(deployment, *backup, "--keep", 1), count()) == (0, 1)

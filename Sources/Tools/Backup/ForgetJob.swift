@@ -26,7 +26,10 @@ package struct ForgetJob: Sendable {
         let forgotten = try await choose(in: store)
         if !forgotten.isEmpty {
             let question = "Delete \(Self.listed(forgotten)) from \(directory)?"
-            try Terminal.confirm(question, yes: isConfirmed, operation: operation, object: directory)
+            try await Terminal.confirm(question, yes: isConfirmed, operation: operation, object: directory) {
+                // The lock does not keep the directory from being moved or replaced.
+                try await store.read(.marker).map { try StoreMarker($0, of: directory, operation).id } == store.id
+            }
         }
         try await resumable(operation) {
             let notice = try await DeletionNotice.begin(in: store)
