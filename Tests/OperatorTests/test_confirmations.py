@@ -116,4 +116,7 @@ def test_backups_are_deleted_only_from_the_directory_that_was_shown(deploy, tmp_
 
     fill()
     assert (confirm(deployment, *backup, "--keep", 1, meanwhile=replace), count()) == (1, 2)
+    deployment.cli(*backup)
+    newest = max((place / "backups").iterdir())
+    assert (confirm(deployment, *backup, "--keep", 2, meanwhile=lambda: newest.rename(tmp_path / "aside")), count()) == (1, 2)
     assert (confirm(deployment, *backup, "--keep", 1), count()) == (0, 1)

@@ -26,9 +26,10 @@ package struct ForgetJob: Sendable {
         let forgotten = try await choose(in: store)
         if !forgotten.isEmpty {
             let question = "Delete \(Self.listed(forgotten)) from \(directory)?"
+            let shown = isConfirmed ? [] : try await manifests(forgotten, in: store)
+            // The lock does not keep a user from moving the directory or its files.
             try await Terminal.confirm(question, yes: isConfirmed, operation: operation, object: directory) {
-                // The lock does not keep the directory from being moved or replaced.
-                try await store.read(.marker).map { try StoreMarker($0, of: directory, operation).id } == store.id
+                try await manifests(try await choose(in: store), in: store) == shown
             }
         }
         try await resumable(operation) {
@@ -39,6 +40,12 @@ package struct ForgetJob: Sendable {
             if !Task.isCancelled { try await notice?.finish(in: store) }
             show(forgotten, freed: try result.get())
         }
+    }
+
+    private func manifests(_ ids: [UInt64], in store: any BackupStore) async throws -> [[UInt8]?] {
+        var found: [[UInt8]?] = []
+        for id in ids { found.append(try await store.read(.manifest(id))) }
+        return found
     }
 
     private func choose(in store: any BackupStore) async throws -> [UInt64] {

@@ -24,7 +24,6 @@ struct EncryptedStore: BackupStore {
     func storedSize(_ size: UInt64) -> UInt64 { Envelope.sealedSize(size) }
 
     func read(_ key: StoreKey) async throws -> [UInt8]? {
-        guard key != .marker else { return try await base.read(key) }
         let name = stored(key)
         return try await base.read(name).map { Envelope(key: dataKey, purpose: name.path).open($0) ?? [] }
     }
