@@ -93,9 +93,13 @@ def test_a_wal_commit_fails_after_another_host_has_taken_the_database(create, fa
         connection.close()
 
 
+def pid_of_node(cluster):
+    return next(node["pid"] for node in cluster.nodes if node["name"] == LOCAL_NODE)
+
+
 @contextlib.contextmanager
 def paused(cluster):
-    process = next(node["pid"] for node in cluster.nodes if node["name"] == LOCAL_NODE)
+    process = pid_of_node(cluster)
     os.kill(process, signal.SIGSTOP)
     try:
         yield
@@ -173,3 +177,23 @@ def test_no_open_reaches_a_file_while_the_kernel_drops_its_name(cluster, volume,
             time.sleep(0.3)
         resumed.set()
         assert (removal, {call.result() for call in opens} - {"ENOENT", "ETIMEDOUT"}) == ("ETIMEDOUT", set())
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("flags", [os.O_DIRECTORY, os.O_PATH], ids=["directory", "path"])
+@pytest.mark.parametrize("path", ["work", "work/below"])
+def test_a_directory_is_not_found_under_the_name_that_a_timed_out_rename_takes_away(cluster, volume, flags, path):
+    volume.put({"top/work/below/result": b"old"})
+    point = volume.mount(*MANUAL, "--on-unreachable", "fail", "--timeout", 2)
+    assert (point / "top/work/below/result").exists() and not (point / "top/archive").exists()
+    top = os.open(point / "top", os.O_PATH)
+    resume = threading.Timer(3, os.kill, [pid_of_node(cluster), signal.SIGCONT])
+    try:
+        with paused(cluster):
+            resume.start()
+            renamed = outcome(lambda: os.rename("work", "archive", src_dir_fd=top, dst_dir_fd=top))
+            opened = outcome(lambda: os.close(os.open(path, flags, dir_fd=top)))
+            resume.join()
+    finally:
+        os.close(top)
+    assert (renamed, opened) in [("ETIMEDOUT", "ENOENT"), ("ETIMEDOUT", "ETIMEDOUT")]

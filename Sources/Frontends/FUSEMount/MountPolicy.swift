@@ -28,6 +28,8 @@ protocol MountPolicy: Sendable {
     /// Removes the name `place`, or renames `source` over it. A file that is in use stays usable.
     func unlink(_ place: Place, replacingBy source: Place?, if known: NameConditions) async throws(FileFailure)
 
+    /// Throws ESTALE if the kernel may have found the node by a name that is no longer its own. The kernel then looks the path up again.
+    func checkPath(to number: UInt64) async throws(FileFailure)
     func willOpen(_ number: UInt64) async throws(FileFailure)
     /// `place` is the name by which the kernel found the file, and `thread` the caller.
     func open(_ number: UInt64, at place: Place?, writes: Bool, thread: Int32) async throws(FileFailure) -> OpenedHandle

@@ -73,7 +73,7 @@ final class SessionCalls: Sendable {
                     }
                 return Reply(value: reply.outcome.value, data: reply.data, snapshot: snapshot)
             } catch {
-                if error.isUndecided { undecided?.didTimeOut(operation) }
+                if error.isUndecided { await undecided?.didTimeOut(operation, in: nodes) }
                 if error.isUndecided, operation.changesContent, let file = numbers.last { didLeaveUndecided(file) }
                 guard error.isMove, !isRetired, attempt < Self.attempts else { throw error }
                 if attempt > 2 { try? await Task.sleep(for: .milliseconds(attempt)) }

@@ -251,6 +251,7 @@ enum FUSEOperations {
     private static func addDirectories(_ table: inout fuse_lowlevel_ops) {
         table.opendir = { request, number, _ in
             FUSESession.of(request!).carryOut(request!, .init(.opendir, UInt64(number))) { asked throws(FileFailure) in
+                try await asked.session.files.policy.checkPath(to: UInt64(number))
                 asked.reply(directory: try asked.session.files.directories.open(UInt64(number)))
             }
         }

@@ -39,6 +39,7 @@ final class NetworkPolicy: MountPolicy {
 
     // MARK: Opening
 
+    func checkPath(to number: UInt64) {}
     func willOpen(_ number: UInt64) {}
 
     func open(_ number: UInt64, at place: Place?, writes: Bool, thread: Int32) async throws(FileFailure) -> OpenedHandle {

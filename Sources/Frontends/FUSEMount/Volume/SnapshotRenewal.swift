@@ -26,6 +26,14 @@ final class SnapshotRenewal: Sendable {
     init(_ volume: CachingSession, _ calls: SessionCalls, _ inodes: Inodes, _ kernel: KernelCache, _ directories: Directories) {
         (self.volume, self.calls, self.inodes, self.kernel, self.directories) = (volume, calls, inodes, kernel, directories)
         state = Mutex(State(epoch: volume.current.epoch))
+        calls.undecided?.forget.set { places in
+            for place in places {
+                // The next path through the directory then waits for the node, and the name goes meanwhile.
+                inodes.with { $0.expireAttributes(place.parent) }
+                await kernel.invalidate(place.parent, .attributes)
+            }
+            for place in places { Task { await kernel.invalidate(place) } }
+        }
     }
 
     /// Returns how many seconds the kernel may cache that a name is missing; nil if it may not.

@@ -8,17 +8,25 @@ final class UndecidedNames: Sendable {
     /// A call that has resolved its path before the kernel dropped the names may still be on its way here.
     private static let grace = Duration.seconds(1)
 
+    /// Makes the kernel look these names up again. It returns without waiting for their directories' locks.
+    let forget = Hook<@Sendable ([Place]) async -> Void>()
     private let volume: CachingSession
     private let counts = Mutex((timedOut: 0, settled: 0))
 
     init(_ volume: CachingSession) { self.volume = volume }
 
     /// Call before the kernel gets the error. It drops the names of an interrupted request by itself (fs/fuse/dir.c).
-    func didTimeOut(_ operation: FileOperation) {
+    func didTimeOut(_ operation: FileOperation, in directories: [Node]) async {
         switch operation.unwrapped {
-        case .remove, .rename, .exchange: if !Task.isCancelled { counts.withLock { $0.timedOut += 1 } }
-        default: break
+        case .remove, .rename, .exchange: guard !Task.isCancelled else { return }
+        default: return
         }
+        counts.withLock { $0.timedOut += 1 }
+        // `chdir` and `O_PATH` send no request that could be refused later.
+        let places = operation.paths.compactMap { path in
+            path.name.flatMap { name in directories.first { $0.inode == path.base }.map { Place(parent: $0.number, name: name) } }
+        }
+        await forget.function?(places)
     }
 
     /// For a request that may hold a directory's lock, and so cannot wait for the kernel to drop names.

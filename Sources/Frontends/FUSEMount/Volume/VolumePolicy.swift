@@ -44,10 +44,14 @@ struct VolumePolicy: MountPolicy {
         inodes.with { $0.didOrphan(victim.number, victim.inode) }
     }
 
+    func checkPath(to number: UInt64) async throws(FileFailure) {
+        guard number != NodeTable.root, try await renewal?.settleNames() == true else { return }
+        throw .refused(.stale, "open", "an earlier removal or rename timed out")
+    }
+
     /// Opens of a new snapshot's files wait until no name leads to the old one. A program that has read new content then finds no old.
     func willOpen(_ number: UInt64) async throws(FileFailure) {
-        // After ESTALE the kernel looks the path up again, and repeats the open.
-        if try await renewal?.settleNames() == true { throw .refused(.stale, "open", "an earlier removal or rename timed out") }
+        try await checkPath(to: number)
         let node = try await calls.resolved(number)
         if !node.isRetired { await renewal?.renew(upTo: node.firstEpoch) }
     }
