@@ -14,6 +14,7 @@ import pytest
 from clusters import wait_for
 from descriptors import outcome
 from mounts import HOME, LOCAL, LOCAL_NODE, MANUAL, together
+from pauses import paused
 
 FAILING = ("--on-unreachable", "fail", "--timeout", 1)
 
@@ -97,16 +98,6 @@ def pid_of_node(cluster):
     return next(node["pid"] for node in cluster.nodes if node["name"] == LOCAL_NODE)
 
 
-@contextlib.contextmanager
-def paused(cluster):
-    process = pid_of_node(cluster)
-    os.kill(process, signal.SIGSTOP)
-    try:
-        yield
-    finally:
-        os.kill(process, signal.SIGCONT)
-
-
 def write(path):
     with open(path, "wb") as file:
         file.write(b"new")
@@ -131,7 +122,7 @@ def test_a_name_that_a_timed_out_change_takes_away_leads_to_no_file(cluster, vol
     point = volume.mount(*MANUAL, "--on-unreachable", "fail", "--timeout", 2)
     assert (point / "d/a").read_bytes() == b"old" and not (point / "d/b").exists() and not (point / "e").exists()
     with ThreadPoolExecutor() as pool, open(point / "d/a", "rb") if is_open else contextlib.nullcontext():
-        with paused(cluster):
+        with paused(pid_of_node(cluster)):
             assert outcome(change, point) == "ETIMEDOUT"
             call = pool.submit(outcome, later, point / "d/a")
             time.sleep(0.3)
@@ -150,7 +141,7 @@ def test_an_append_leaves_no_gap_after_a_truncation_that_timed_out(cluster, volu
     log = os.open(point / "log", os.O_RDWR | os.O_CREAT | os.O_APPEND)
     os.write(log, b"old")
     os.fsync(log)
-    with paused(cluster):
+    with paused(pid_of_node(cluster)):
         assert outcome(os.ftruncate, log, 0) == "ETIMEDOUT"
         appended = outcome(os.write, log, b"new")
     outcome(os.close, log)
@@ -172,7 +163,7 @@ def test_no_open_reaches_a_file_while_the_kernel_drops_its_name(cluster, volume,
 
     with open(point / "d/a", "rb"), ThreadPoolExecutor(200) as pool:
         opens = [pool.submit(open_after, number / 5_000) for number in range(200)]
-        with paused(cluster):
+        with paused(pid_of_node(cluster)):
             removal = outcome(os.unlink, point / "d/a")
             time.sleep(0.3)
         resumed.set()
@@ -189,7 +180,7 @@ def test_a_directory_is_not_found_under_the_name_that_a_timed_out_rename_takes_a
     top = os.open(point / "top", os.O_PATH)
     resume = threading.Timer(3, os.kill, [pid_of_node(cluster), signal.SIGCONT])
     try:
-        with paused(cluster):
+        with paused(pid_of_node(cluster)):
             resume.start()
             renamed = outcome(lambda: os.rename("work", "archive", src_dir_fd=top, dst_dir_fd=top))
             opened = outcome(lambda: os.close(os.open(path, flags, dir_fd=top)))

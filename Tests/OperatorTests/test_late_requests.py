@@ -2,7 +2,6 @@
 
 import contextlib
 import json
-import signal
 import socket
 import struct
 import time
@@ -11,6 +10,7 @@ import httpx
 import pytest
 
 from clusters import wait_for
+from pauses import paused
 
 
 class Share:
@@ -90,10 +90,9 @@ def test_an_operation_that_is_read_with_its_abandon_does_not_begin(share):
 @pytest.mark.long
 def test_an_operation_that_waits_at_a_paused_node_does_not_begin(share):
     with share.operations() as connection:
-        share.node.process.send_signal(signal.SIGSTOP)
-        connection.sendall(share.perform(1, 1_000, "remove"))
-        time.sleep(7)
-        share.node.process.send_signal(signal.SIGCONT)
+        with paused(share.node.process.pid):
+            connection.sendall(share.perform(1, 1_000, "remove"))
+            time.sleep(7)
         assert b"paused" in answer(connection)[1]
         assert share.exists()
 
