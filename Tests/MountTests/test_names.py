@@ -169,4 +169,4 @@ def test_backup_and_restore_find_an_environment_in_the_chosen_workspace(cluster,
     cluster.cli("restore", tmp_path / "backup", f"main/{volume.name}", "--as", "main/copy", *team)
     assert {entry["name"] for entry in cluster.json("volume", "list", *team)["filesystems"]} == {volume.name, "copy"}
     assert "all workspaces are covered" in cluster.cli("restore", tmp_path / "backup", *team, check=False).stderr
-    assert_refused(cluster.cli("backup", tmp_path / "backup", "--keep", 1, "-y", *team, check=False), "no --workspace")
+    assert "--workspace does not limit" in cluster.cli("backup", tmp_path / "backup", "--keep", 1, "-y", *team).stderr

@@ -89,9 +89,6 @@ struct BackupCommand: AsyncParsableCommand {
         guard !deletes || !(list || verify || noClone || !options.names.isEmpty || options.scope.env != nil) else {
             throw ValidationError("--keep and --forget only delete backups; they take no names, --env, --list, --verify or --no-clone")
         }
-        guard !deletes || options.scope.workspace == nil else {
-            throw ValidationError("--keep and --forget delete the backups of all workspaces; they take no --workspace")
-        }
         guard !noClone || !(list || verify) else { throw ValidationError("--no-clone does not apply to --list or --verify") }
         guard !(list && verify) else { throw ValidationError("--list and --verify are mutually exclusive; specify only one") }
         guard options.names.isEmpty || !(list || verify) else { throw ValidationError("--list and --verify take no file system names") }
@@ -104,6 +101,9 @@ struct BackupCommand: AsyncParsableCommand {
             let new = try BackupPlace(copyTo ?? options.directory, keyFile: newKeyFile, "backup")
             guard copyTo == nil else { return try await KeyJobs.copy(place, to: new, json: options.json) }
             return try await KeyJobs.replaceKey(of: place, with: new, json: options.json)
+        }
+        if deletes, options.scope.workspace != nil {
+            Terminal.error("warning: --workspace does not limit --keep and --forget, which cover the backups of all workspaces")
         }
         if deletes { return try await ForgetJob(place, keep: keep, named: forget, isConfirmed: confirm.yes, json: options.json).run() }
         if list { return try await BackupInspection.list(place, json: options.json) }
