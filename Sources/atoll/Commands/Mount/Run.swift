@@ -27,7 +27,7 @@ struct Run: AsyncParsableCommand {
         help: ArgumentHelp(
             """
             File system and mount path. The source is KIND/NAME[@VERSION][/SUBDIRECTORY]. Add :ro for read-only, or :follow to also move \
-            with the source's tag, or without one to each new version. Repeatable, once for each file system.
+            with the source's tag, or without one to each new version. Give one for each file system.
             """, valueName: "source:path[:ro|:follow]"), transform: RunMount.init)
     var mount: [RunMount] = []
     @OptionGroup var cache: CacheOptions
