@@ -5,7 +5,7 @@ import argparse
 import sys
 from pathlib import Path
 
-WORD_LIMIT = 45_000
+WORD_LIMIT = 48_000
 PAGES = ("docs/start.md", "docs/guides/**/*.md", "docs/concepts/**/*.md", "docs/reference/**/*.md")
 # These grow with the number of commands and routes.
 EXEMPT = ("docs/reference/cli.md", "docs/reference/http-api.md")

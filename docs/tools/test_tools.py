@@ -68,11 +68,11 @@ class LengthTests(ToolTest):
     def test_one_word_over_the_limit_fails(self) -> None:
         self.write("docs/start.md", "word\n" * 1_000)
         self.write("docs/guides/a.md", "word  " * 20_000)
-        self.write("docs/concepts/b.md", "word " * 4_000)
+        self.write("docs/concepts/b.md", "word " * 7_000)
         self.write("docs/reference/c.md", "word " * 20_000)
         for page in ("reference/cli.md", "reference/http-api.md", "internals/e.md"):
             self.write(f"docs/{page}", "not counted")
-        self.expect(0, "45,000 of 45,000 words", "check_length.py")
+        self.expect(0, "48,000 of 48,000 words", "check_length.py")
         self.write("docs/guides/nested/d.md", "word")
         self.expect(1, "1 over the limit", "check_length.py")
 
