@@ -12,6 +12,7 @@ from csi_client import MULTI_NODE_MULTI_WRITER, Client, entries
 from kube import directory, on_machine
 
 PREFIX = "csi.storage.k8s.io/"
+DELETION_SECRET = "volume.kubernetes.io/provisioner-deletion-secret-"
 UNITS = {"Mi": 1 << 20, "Gi": 1 << 30}
 
 
@@ -62,7 +63,7 @@ class Sidecars:
             ):
                 self.call(
                     "DeleteVolume",
-                    self.secret(volume["spec"]["storageClassName"], "provisioner"),
+                    {field: volume["metadata"]["annotations"][DELETION_SECRET + field] for field in ("name", "namespace")},
                     volume_id=volume["spec"]["csi"]["volumeHandle"],
                 )
                 self.kubectl("delete", "persistentvolume", name)
@@ -96,7 +97,9 @@ class Sidecars:
             "storageClassName": class_name,
             "csi": source,
         }
-        metadata = {"name": name, "annotations": {"pv.kubernetes.io/provisioned-by": storage_class["provisioner"]}}
+        # The provisioner deletes a volume with the Secret that created it, whatever its class names by then.
+        annotations = {DELETION_SECRET + field: value for field, value in self.secret(class_name, "provisioner").items()}
+        metadata = {"name": name, "annotations": {"pv.kubernetes.io/provisioned-by": storage_class["provisioner"], **annotations}}
         self.kubectl(
             "create", "--filename=-", input=json.dumps({"apiVersion": "v1", "kind": "PersistentVolume", "metadata": metadata, "spec": spec})
         )

@@ -62,6 +62,49 @@ def test_a_claim_is_provisioned_expanded_and_deleted(apps, nodes, sidecars, stor
     wait_for(lambda: sidecars.reconcile() or name not in nodes.cli(kind, "list", "--json").stdout)
 
 
+def test_old_claims_work_after_the_secret_changes(apps, nodes, driver, sidecars):
+    def create_claim(name, count):
+        apps.create("PersistentVolumeClaim", name, spec=claim_spec("atoll-shared", "2Mi"))
+        wait_until_bound(apps, sidecars, count)
+        return apps.get("persistentvolumeclaim", name)["spec"]["volumeName"]
+
+    def switch_to(secret, previous):
+        driver.kubectl("delete", "storageclass", "atoll-shared", "atoll-versioned")
+        driver.upgrade({"claims": {"secret": secret, "previousSecrets": previous}})
+
+    old = create_claim("old", 1)
+    driver.create("Secret", "next", stringData={"token": nodes.token("next-claims", "--write")})
+    role = driver.get("role", "atoll-csi-controller")
+    for claims, advice in [
+        ({"secret": "next"}, "add claims to claims.previousSecrets"),
+        ({"secret": ""}, "add claims to claims.previousSecrets"),
+        ({"secret": "next", "previousSecrets": ["claims"]}, "`kubectl delete storageclass atoll-shared atoll-versioned`"),
+        ({"classes": {"atoll-shared": {"parameters": {"mode": "770"}}}}, "`kubectl delete storageclass atoll-shared`"),
+        ({"classes": {"atoll-versioned": {"reclaimPolicy": "Retain"}}}, "`kubectl delete storageclass atoll-versioned`"),
+    ]:
+        with pytest.raises(AssertionError, match=advice):
+            driver.upgrade({"claims": claims})
+    assert driver.get("role", "atoll-csi-controller") == role
+
+    switch_to("next", ["claims"])
+    new = create_claim("new", 2)
+    assert apps.get("persistentvolume", new)["spec"]["csi"]["nodePublishSecretRef"]["name"] == "next"
+    # An upgrade that changes no class is not refused.
+    driver.upgrade({})
+
+    apps.kubectl("patch", "persistentvolumeclaim", "old", "--patch", json.dumps({"spec": claim_spec("atoll-shared", "16Mi")}))
+    sidecars.reconcile()
+    apps.run_job("writer", {"persistentVolumeClaim": {"claimName": "old"}}, "dd if=/dev/urandom of=/data/large bs=1M count=4 conv=fsync")
+    apps.kubectl("delete", "job", "writer")
+    apps.kubectl("delete", "persistentvolumeclaim", "old", "new")
+    for name in (old, new):
+        wait_for(lambda name=name: sidecars.reconcile() or name not in nodes.cli("nfs", "list", "--json").stdout)
+
+    # A Secret that no volume uses can be dropped.
+    switch_to("claims", [])
+    assert driver.get("role", "atoll-csi-controller")["rules"] == role["rules"]
+
+
 def test_volume_claim_templates_give_each_pod_its_own_volume(apps, sidecars):
     stateful_set(apps, "worker", 2, "atoll-versioned", script="hostname >>/data/starts; trap exit TERM; sleep 86400 & wait")
     wait_until_bound(apps, sidecars, 2)

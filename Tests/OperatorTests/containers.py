@@ -145,6 +145,8 @@ def test_csi_chart_passes_lint_and_the_kubernetes_schemas(tmp_path):
         ({"ca": "authority/ca.pem"}, "use --set-file"),
         ({"ca": "BEGIN CERTIFICATE BEGIN PRIVATE KEY"}, "and no key"),
         ({"cache": {"size": "63MiB"}}, "/cache/size"),
+        ({"claims": {"previousSecrets": "old"}}, "/claims/previousSecrets"),
+        ({"claims": {"previousSecrets": [""]}}, "/claims/previousSecrets/0"),
         ({"kubeletDir": "kubelet"}, "/kubeletDir"),
         ({"driverName": "a/b"}, "/driverName"),
         ({"driverName": "a" * 63, "kubeletDir": "/var/snap/microk8s/common/var/lib/kubelet"}, "longer than 107 bytes"),
@@ -159,6 +161,24 @@ def test_csi_chart_separates_privileges_from_api_access():
     driver, mounter = csi_pods({})
     assert driver["serviceAccountName"] and driver["containers"][0]["securityContext"]["capabilities"] == {"drop": ["ALL"]}
     assert not mounter["automountServiceAccountToken"] and mounter["containers"][0]["securityContext"]["privileged"]
+
+
+@pytest.mark.parametrize(
+    ("claims", "readable", "classes"),
+    [
+        ({"secret": "new"}, ["new"], 2),
+        ({"secret": "new", "previousSecrets": None}, ["new"], 2),
+        ({"secret": "new", "previousSecrets": ["old", "new", "1"]}, ["new", "old", "1"], 2),
+        ({"secret": "", "previousSecrets": ["old"]}, ["old"], 0),
+    ],
+)
+def test_csi_controller_reads_only_the_current_and_previous_secrets(claims, readable, classes):
+    objects = list(yaml.safe_load_all(csi_template({"claims": claims}).stdout))
+    rules = [(item["kind"], rule) for item in objects for rule in item.get("rules", []) if "secrets" in rule["resources"]]
+    assert rules == [("Role", {"apiGroups": [""], "resources": ["secrets"], "resourceNames": readable, "verbs": ["get"]})]
+    assert [item["metadata"]["name"] for item in objects if item["kind"] == "Deployment"] == ["csi-controller"]
+    named = [value for item in objects for key, value in item.get("parameters", {}).items() if key.endswith("-secret-name")]
+    assert named == ["new"] * 3 * classes
 
 
 def test_csi_chart_follows_the_kubelet_directory_and_the_driver_name():

@@ -29,7 +29,9 @@ cache:
 claims:
   # Set this to provision claims: a Secret in the release's namespace whose key `token` may write to the classes' environments.
   secret: ""
-  # The StorageClasses. Set one to null to omit it.
+  # Earlier values of `secret` that claims still use. The controller may read only these Secrets and `secret`.
+  previousSecrets: []
+  # The StorageClasses. Set one to null to omit it. Before you change one, or `secret`, delete it with kubectl.
   classes:
     atoll-shared:
       parameters: {kind: nfs, mode: "777"}

@@ -60,6 +60,11 @@ securityContext:
   seccompProfile: {type: RuntimeDefault}
 {{- end }}
 
+{{/* The Secrets that the controller may read, as a JSON array. Without any, there is no controller. */}}
+{{- define "atoll-csi.claimSecrets" -}}
+{{ prepend ((.Values.claims).previousSecrets | default list) (.Values.claims).secret | compact | uniq | toJson }}
+{{- end }}
+
 {{/* Not empty if mounts outlive their mounter. The value is missing after `helm upgrade --reuse-values` from chart 0.1.0. */}}
 {{- define "atoll-csi.keepMounts" -}}
 {{ if ne (toString .Values.keepMounts) "false" }}true{{ end }}

@@ -1,4 +1,4 @@
-{{- if (.Values.claims).secret }}
+{{- if include "atoll-csi.claimSecrets" . | fromJsonArray }}
 {{- $name := printf "%s-controller" .Release.Name }}
 {{- $role := printf "atoll-csi:%s:%s:controller" .Release.Namespace .Release.Name }}
 # The rights that the provisioner and the resizer need.
@@ -36,7 +36,7 @@ metadata:
   name: {{ $name }}
   labels: {{- include "atoll-csi.labels" . | nindent 4 }}
 rules:
-  - {apiGroups: [""], resources: [secrets], resourceNames: [{{ .Values.claims.secret | quote }}], verbs: [get]}
+  - {apiGroups: [""], resources: [secrets], resourceNames: {{ include "atoll-csi.claimSecrets" . }}, verbs: [get]}
   - {apiGroups: [coordination.k8s.io], resources: [leases], verbs: [get, list, watch, create, update, delete]}
 ---
 apiVersion: rbac.authorization.k8s.io/v1

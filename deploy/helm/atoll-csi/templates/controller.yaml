@@ -1,4 +1,4 @@
-{{- if (.Values.claims).secret }}
+{{- if include "atoll-csi.claimSecrets" . | fromJsonArray }}
 {{- $name := printf "%s-controller" .Release.Name }}
 # Creates, expands and deletes the file systems of claims. It keeps no state.
 apiVersion: apps/v1
