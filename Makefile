@@ -5,7 +5,8 @@
 # everything. For build commands only: the programs themselves must run with random hashing.
 BUILD_ENV = SWIFT_DETERMINISTIC_HASHING=1
 # The compiler spends about a tenth of its time in malloc, so it gets mimalloc on huge pages. The program is not linked with it.
-BUILD_ENV += $(if $(shell ls /usr/lib/*/libmimalloc.so.2 2>/dev/null),LD_PRELOAD=libmimalloc.so.2 MIMALLOC_LARGE_OS_PAGES=1)
+MIMALLOC = $(notdir $(firstword $(shell ls /usr/lib/*/libmimalloc.so.[23] 2>/dev/null)))
+BUILD_ENV += $(if $(MIMALLOC),LD_PRELOAD=$(MIMALLOC) MIMALLOC_LARGE_OS_PAGES=1)
 # The commit that `atoll --version` names. Set it when building outside a git checkout.
 COMMIT ?= $(shell git describe --always --dirty --abbrev=7 --exclude='*' 2>/dev/null)
 SCRATCH ?= .build
@@ -19,7 +20,8 @@ ifeq ($(WHOLE_MODULE),1)
 # A copy named after its content: SwiftPM rebuilds everything when a flag changes, and only then.
 FRONTEND := $(abspath $(SCRATCH))/debug/frontend-$(firstword $(shell cksum Tests/CI/frontend.sh))
 DEBUG_OPTIONS += $(addprefix -Xswiftc ,-whole-module-optimization -disable-batch-mode -num-threads 2 -no-emit-module-separately-wmo)
-build quick: export ATOLL_SWIFT_RESOURCES = $(shell swiftc -print-target-info | sed -n 's/.*"runtimeResourcePath": "\([^"]*\)".*/\1/p')
+build quick: export ATOLL_SWIFT_RESOURCES = \
+    $(shell swiftc -print-target-info 2>/dev/null | sed -n 's/.*"runtimeResourcePath": "\([^"]*\)".*/\1/p')
 DEBUG_OPTIONS += $(addprefix -Xswiftc ,-driver-use-frontend-path $(FRONTEND) -use-ld=lld)
 # The index serves only editors. The verifiers check the compiler, and stay on in the release build.
 DEBUG_OPTIONS += --disable-index-store
@@ -27,37 +29,54 @@ DEBUG_OPTIONS += $(addprefix -Xswiftc -Xfrontend -Xswiftc ,-sil-verify-none -dis
 endif
 DEBUG := --scratch-path $(SCRATCH)/debug $(DEBUG_OPTIONS)
 RELEASE := -c release --scratch-path $(SCRATCH)/release $(BUILD_OPTIONS)
+# Clang takes the C++ headers of the newest GCC that is installed. If there is none, choose the GCC of the system's C++ library.
+GCC_VERSION = $(or $(shell ls -v /usr/lib/gcc/$$(uname -m)-linux-gnu/*/crtbegin.o 2>/dev/null | tail -1 | cut -d / -f 6), \
+    $(shell dpkg-query --show --showformat '$${Version}' libstdc++6 2>/dev/null | grep -o '^[0-9]*'))
 # What the Swift toolchain needs to run, to fetch the dependencies and to link.
-TOOLCHAIN_PACKAGES := binutils ca-certificates git libc6-dev libcurl4 libncurses6 libstdc++-12-dev libxml2 zlib1g-dev
-PACKAGES := $(TOOLCHAIN_PACKAGES) libsqlite3-dev libzstd-dev libisal-dev libssl-dev libexpat1-dev libfuse3-dev fuse3 libmimalloc2.0
+TOOLCHAIN_PACKAGES = binutils binutils-gold ca-certificates git libc6-dev libcurl4 libncurses6 libstdc++$(GCC_VERSION:%=-%)-dev \
+    libxml2 zlib1g-dev
+PACKAGES = $(TOOLCHAIN_PACKAGES) libsqlite3-dev libzstd-dev libisal-dev libssl-dev libexpat1-dev libfuse3-dev fuse3
+# This name is the same in every release, unlike that of the library which it installs.
+OPTIONAL_PACKAGES := libmimalloc-dev
 # What the tests of NFS use as clients: the kernel's own, in a process, and libnfs. Without them those tests are skipped.
 # And the programs that the tests of mounts use unchanged; one that is missing is named and left out.
 TEST_PACKAGES := user-mode-linux socat kmod nfs-common netbase nfs4-acl-tools iproute2 libnfs-utils curl attr acl gcc git python3 python3-gdbm python3-flufl.lock python3-pip \
     python3-setuptools-whl rsync sqlite3 flite binutils dpkg-dev patchelf groff-base zsh fish openssl bubblewrap xz-utils
 # The browser that Tests/BrowserTests drives, and fonts for it. Without DejaVu, Debian's default font is a monospaced one.
-BROWSER_PACKAGES := chromium fonts-dejavu-core fonts-liberation
+# Ubuntu's package of Chromium only installs a snap, which fails without a running snapd.
+BROWSER_PACKAGES := $(if $(shell grep -sx ID=ubuntu /etc/os-release),,chromium) fonts-dejavu-core fonts-liberation
+HAS_BROWSER := command -v chromium >/dev/null
 # For `make install` and `make dist`.
 DIST_PACKAGES := binutils dpkg-dev patchelf python3 python3-pip
 INPUT ?=
 REPORT ?= atoll-report
 PREFIX ?= /usr/local
 DESTDIR ?=
-DEMO_DIR ?= $(CURDIR)/.build-demo
+# The directory in which `make demo` and `make bench` create their temporary cluster; by default TMPDIR or /var/tmp.
+DEMO_DIR ?=
 
 .PHONY: demo test test-long build release packages test-packages check format format-check bench soak soak-mount fuzz mutants hashes record-hashes scenarios clean \
     docs docs-check lint python-environment test-python test-browser test-client quick bench-python bench-dashboard bench-trees bench-follow \
     install uninstall dist test-dist test-operator test-mounts test-containers test-kubernetes kubernetes-tests test-s3 test-upgrade bench-s3 \
-    bench-weights bench-release test-old-kernel pictures
+    bench-weights bench-release test-old-kernel pictures toolchain test-systemd
 
-# The whole story: a three-region cluster on this machine, both kinds of file system, real files.
-demo: release
-	ATOLL=$$(./deploy/binary-path.sh $(SCRATCH)/release release) DEMO_DIR=$(DEMO_DIR) REPORT=$(REPORT) INPUT=$(INPUT) ./deploy/demo.sh
+# `atoll demo`, with the release build or the program that ATOLL_BINARY names. DEMO_OPTIONS are passed to `atoll compare`.
+expanded = $(patsubst ~/%,$(HOME)/%,$(1))
+option = $(if $(2),$(1)='$(subst ','\'',$(call expanded,$(2)))')
+demo: $(if $(ATOLL_BINARY),,release)
+	@$(if $(DEMO_DIR),mkdir -p "$(call expanded,$(DEMO_DIR))")
+	"$(or $(ATOLL_BINARY),$$(./deploy/binary-path.sh $(SCRATCH)/release release))" demo $(strip $(call option,--report,$(REPORT)) \
+	    $(call option,--input,$(INPUT)) $(call option,--scratch,$(DEMO_DIR)) $(call option,--nodes-per-region,$(DEMO_NODES)) \
+	    $(call option,--seconds,$(DEMO_SECONDS)) $(if $(DEMO_OPTIONS),-- $(DEMO_OPTIONS)))
 
 release: packages
 	$(BUILD_ENV) ATOLL_COMMIT=$(COMMIT) swift build $(RELEASE) --static-swift-stdlib --product atoll
 
 # See docs/guides/install.md.
-PACKAGED = $$(./deploy/binary-path.sh $(SCRATCH)/release release) --checkouts $(SCRATCH)/release/checkouts
+# Only the tests package the program that ATOLL_BINARY names. CHECKOUTS has the licences of its dependencies.
+PREBUILT := $(if $(filter test-dist test-systemd,$(MAKECMDGOALS)),$(ATOLL_BINARY))
+CHECKOUTS ?= $(firstword $(if $(PREBUILT),$(wildcard $(SCRATCH)/debug/checkouts)) $(SCRATCH)/release/checkouts)
+PACKAGED = "$(or $(PREBUILT),$$(./deploy/binary-path.sh $(SCRATCH)/release release))" --checkouts $(CHECKOUTS)
 install: release
 	@./deploy/install-packages.sh $(DIST_PACKAGES)
 	./deploy/dist/package.py install $(PACKAGED) --prefix '$(PREFIX)' --destdir '$(DESTDIR)'
@@ -65,14 +84,18 @@ install: release
 uninstall:
 	./deploy/dist/package.py uninstall --prefix '$(PREFIX)' --destdir '$(DESTDIR)'
 
-# A tarball, a Debian package and a platform wheel in dist/.
-dist: release
+# A tarball, a Debian package and a platform wheel in dist/. DIST_ARGS takes --compression and --maintainer.
+dist: $(if $(PREBUILT),packages,release)
 	@./deploy/install-packages.sh $(DIST_PACKAGES)
-	./deploy/dist/package.py dist $(PACKAGED)
+	./deploy/dist/package.py dist $(PACKAGED) $(DIST_ARGS)
 
-# Installs and uses each of them in a fresh Debian root. Needs root.
+# Installs and uses each of them in fresh roots of Debian 12 and 13. Needs root.
 test-dist: dist
 	./Tests/OperatorTests/dist/test.sh dist $(SCRATCH)/dist-roots
+
+# The Debian package's unit and mounts from fstab, under a real systemd. Needs root.
+test-systemd: dist
+	./Tests/OperatorTests/systemd/test.sh dist $(SCRATCH)/dist-roots
 
 $(FRONTEND):
 	install -D Tests/CI/frontend.sh $@
@@ -99,6 +122,8 @@ TESTED_ATOLL := $(ATOLL_BINARY)
 else
 TESTED_ATOLL = $$(./deploy/binary-path.sh $(SCRATCH)/debug debug)
 docs docs-check test-python test-browser test-operator test-mounts test-client test-containers test-s3 test-upgrade: build test-packages
+# A goal that builds checks the toolchain before it installs anything.
+python-environment test-packages: $(if $(filter-out lint python-environment test-packages,$(MAKECMDGOALS)),toolchain)
 endif
 
 # Regenerates docs/reference/cli.md from the program's help.
@@ -123,7 +148,7 @@ test-python: python-environment test-packages
 
 # The dashboard and the HTML reports in Chromium.
 test-browser: python-environment test-packages
-	$(PYTEST) Tests/BrowserTests $(PYTEST_ARGS)
+	if $(HAS_BROWSER); then $(PYTEST) Tests/BrowserTests $(PYTEST_ARGS); fi
 
 # Operator tasks on nodes set up as in the deploy guide: HTTPS, certificates, tokens, quotas, backup, monitoring, packages.
 test-operator: python-environment test-packages
@@ -152,7 +177,7 @@ test-old-kernel: release test-packages
 	./Tests/MountTests/old-kernel.sh $$(./deploy/binary-path.sh $(SCRATCH)/release release) $(MODES)
 
 # A package outside the checkout that depends on AtollClient by git URL.
-test-client:
+test-client: toolchain
 	./Tests/CI/test-client-package.sh "$(TESTED_ATOLL)" $(SCRATCH)/client
 
 # The Dockerfile, the Compose file and the Helm charts, without a container engine. Needs root and micromamba.
@@ -179,7 +204,7 @@ test-s3: python-environment
 	S3_TOOLS=$(abspath $(SCRATCH))/s3-tools $(PYTEST) Tests/S3Tests $(PYTEST_ARGS)
 
 # A rolling upgrade from the first release under writes. Builds that release unless OLD_ATOLL names its program.
-test-upgrade: python-environment
+test-upgrade: $(if $(OLD_ATOLL),,toolchain) python-environment
 	old=$(or $(OLD_ATOLL),$$(./Tests/CI/build-first-release.sh $(SCRATCH)/first-release)) && \
 	    OLD_ATOLL=$$old $(PYTEST) --capture no Tests/OperatorTests/rolling_upgrade.py Tests/OperatorTests/spread_upgrade.py
 
@@ -264,12 +289,19 @@ hashes: release
 record-hashes: release
 	$$(./deploy/binary-path.sh $(SCRATCH)/release release) simulate hashes --record
 
-packages:
+toolchain:
+	@./deploy/check-toolchain.sh
+
+packages: toolchain
 	@./deploy/install-packages.sh $(PACKAGES)
+	@[ -z "$$(grep -sL fuse_custom_io /usr/include/fuse3/fuse_lowlevel.h)" ] || [ -d /usr/local/include/fuse3 ] || { \
+	    echo "cannot build Atoll: it needs libfuse 3.14 or later; build the tarball or the wheel on Debian 12, and use it here" >&2; exit 1; }
+	@./deploy/install-packages.sh --optional $(OPTIONAL_PACKAGES)
 
 test-packages:
-	@./deploy/install-packages.sh $(TEST_PACKAGES) || echo "some tests will be skipped: not installed: $(TEST_PACKAGES)" >&2
-	@./deploy/install-packages.sh $(BROWSER_PACKAGES)
+	@./deploy/install-packages.sh --optional $(TEST_PACKAGES) $(BROWSER_PACKAGES)
+	@$(HAS_BROWSER) || { echo "the browser tests cannot run: chromium is not on PATH (on Ubuntu: snap install chromium)" >&2; \
+	    [ "$$ATOLL_PACKAGES" != all ]; }
 
 # What CI checks before the tests.
 check: format-check lint
@@ -284,4 +316,4 @@ clean:
 	[ ! -d $(SCRATCH)/kubernetes ] || ./Tests/Kubernetes/cluster/down.sh $(SCRATCH)/kubernetes
 	rm -rf $(SCRATCH)/debug $(SCRATCH)/release $(SCRATCH)/fuzz $(SCRATCH)/sdk $(SCRATCH)/client \
 	    $(SCRATCH)/test-logs $(SCRATCH)/dist-roots $(SCRATCH)/container-tools $(SCRATCH)/first-release $(SCRATCH)/promtool \
-	    $(SCRATCH)/s3-tools $(SCRATCH)/kubernetes dist $(DEMO_DIR)
+	    $(SCRATCH)/s3-tools $(SCRATCH)/kubernetes dist

@@ -12,4 +12,4 @@ set -- Sources/PythonSDK Tests/PythonSDKTests Tests/BrowserTests Tests/OperatorT
 "$tools/venv/bin/mypy" --strict --config-file Sources/PythonSDK/pyproject.toml --cache-dir "$tools/mypy-cache" \
     Sources/PythonSDK/atoll docs/examples Tests/Benchmarks Tests/CI deploy/dist
 shellcheck .ci/run Tests/CI/*.sh Tests/S3Tests/*.sh Tests/OperatorTests/*.sh Tests/OperatorTests/*/*.sh deploy/dist/debian/p* \
-    deploy/container/*.sh deploy/helm/*.sh deploy/helm/atoll/files/*.sh Tests/Kubernetes/cluster/*.sh Tests/MountTests/*.sh
+    deploy/*.sh deploy/container/*.sh deploy/helm/*.sh deploy/helm/atoll/files/*.sh Tests/Kubernetes/cluster/*.sh Tests/MountTests/*.sh
