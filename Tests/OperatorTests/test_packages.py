@@ -80,14 +80,15 @@ def test_checksums_cover_exactly_the_three_packages(dist):
 
 
 @pytest.mark.long
-def test_the_tarball_needs_only_glibc(scratch, dist):
+def test_the_tarball_needs_only_glibc_and_the_cxx_runtime(scratch, dist):
     tarball = next(dist.glob("*.tar.gz"))
     run("tar", "-xzf", tarball, "-C", scratch)
     prefix = scratch / tarball.name.removesuffix(".tar.gz")
     program = prefix / "bin/atoll"
     assert run(program, "--version").stdout == atoll("--version").stdout
     assert ".symtab" not in run("readelf", "--sections", program).stdout
-    assert {name for name, path in loaded_from(program).items() if prefix not in path.parents} <= {"libc.so.6", "libm.so.6"}
+    from_system = {name for name, path in loaded_from(program).items() if prefix not in path.parents}
+    assert from_system <= {"libc.so.6", "libm.so.6", "libstdc++.so.6", "libgcc_s.so.1"}
     notices = (prefix / "share/doc/atoll/THIRD-PARTY-NOTICES").read_text()
     for text in ("The licence of swift-example", "Swift runtime", "apt-get source fuse3=", "GNU LESSER GENERAL PUBLIC LICENSE"):
         assert text in notices
@@ -96,8 +97,13 @@ def test_the_tarball_needs_only_glibc(scratch, dist):
 @pytest.mark.long
 def test_the_debian_package_declares_its_libraries_and_ships_no_configuration(debian_root):
     depends = re.search(r"^Depends: (.*)", (debian_root / "DEBIAN/control").read_text(), re.MULTILINE)[1]
-    for library in ("libc6", "libexpat", "libfuse3", "libisal", "libsqlite3", "libssl", "libzstd"):
+    for library in ("libc6", "libexpat", "libisal", "libsqlite3", "libssl", "libzstd"):
         assert library in depends
+    assert "libfuse3" not in depends
+    (fuse,) = debian_root.glob("usr/lib/atoll/libfuse3.*")
+    assert loaded_from(debian_root / "usr/bin/atoll")[fuse.name] == fuse
+    for helper in ("mount", "umount"):
+        assert (debian_root / f"usr/sbin/{helper}.fuse.atoll").resolve() == debian_root / "usr/bin/atoll"
     for path in loaded_from(debian_root / "usr/bin/atoll").values():
         assert debian_root in path.parents or "swift" not in str(path)
     assert not [name for name in files(debian_root) if name.startswith(("etc/", "var/"))]
@@ -176,7 +182,9 @@ def test_uninstall_removes_what_install_wrote_and_nothing_else(scratch, source):
     package("install", *source, "--prefix", "/opt/x", "--destdir", root)
     assert run(root / "opt/x/bin/atoll", "--version").stdout == atoll("--version").stdout
     assert "ExecStart=/opt/x/bin/atoll " in (root / "opt/x/lib/systemd/system/atoll.service").read_text()
+    assert [str(link.readlink()) for link in root.rglob("*mount.fuse.atoll")] == ["/opt/x/bin/atoll"] * 2
     package("uninstall", "--prefix", "/opt/x", "--destdir", root)
+    assert not list(root.rglob("*mount.fuse.atoll"))
     assert files(root) == {"opt/x/bin/other"}
 
 

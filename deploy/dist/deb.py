@@ -3,11 +3,11 @@
 import email.utils
 import gzip
 import hashlib
-import re
 import shutil
 from pathlib import Path
 from string import Template
 
+import mount_helpers
 import tree
 from program import run
 
@@ -17,8 +17,7 @@ _SOURCES = Path(__file__).with_name("debian")
 def _dependencies(root: Path) -> str:
     tree.write(root.parent / "debian/control", "Source: atoll\n\nPackage: atoll\nArchitecture: any\n")
     output = run("dpkg-shlibdeps", "-O", "--ignore-missing-info", root / "usr/bin/atoll", *root.glob("usr/lib/atoll/*"), cwd=root.parent)
-    # Debian's symbols file dates fuse_session_custom_io to 3.2.3, but older releases than Debian 12's 3.14 may lack it.
-    return re.sub(r"libfuse3-3 \(>= [^)]*\)", "libfuse3-3 (>= 3.14)", output.strip().removeprefix("shlibs:Depends="))
+    return output.strip().removeprefix("shlibs:Depends=")
 
 
 def _apply_debian_layout(root: Path, version: str, maintainer: str) -> None:
@@ -26,8 +25,10 @@ def _apply_debian_layout(root: Path, version: str, maintainer: str) -> None:
     (root / "lib").mkdir()
     (usr / "lib/systemd").rename(root / "lib/systemd")
     (usr / tree.COMPLETIONS["zsh"]).parent.rename(usr / "share/zsh/vendor-completions")
-    if not any((usr / "lib").iterdir()):
-        (usr / "lib").rmdir()
+    # Every supported system has a merged /usr, so this is /sbin.
+    (usr / "sbin").mkdir()
+    for name in mount_helpers.NAMES:
+        (usr / "sbin" / name).symlink_to("../bin/atoll")
     (usr / tree.LICENSE).unlink()
     shutil.copyfile(_SOURCES / "copyright", usr / "share/doc/atoll/copyright")
     date = email.utils.formatdate(localtime=True)
@@ -38,9 +39,10 @@ def _apply_debian_layout(root: Path, version: str, maintainer: str) -> None:
 
 def build(source: tree.Build, scratch: Path, output: Path, *, maintainer: str, level: int) -> None:
     root = scratch / "root"
-    tree.stage(source, root / "usr", prefix="/usr", portable=False)
+    # Debian 12 has only libfuse3.so.3 and Debian 13 only libfuse3.so.4, so the package carries its own.
+    tree.stage(source, root / "usr", prefix="/usr", bundles=lambda name: name.startswith("libfuse3."))
     _apply_debian_layout(root, source.version, maintainer)
-    files = tree.files(root)
+    files = [file for file in tree.files(root) if not file.is_symlink()]
     sums = "".join(f"{hashlib.md5(file.read_bytes(), usedforsecurity=False).hexdigest()}  {file.relative_to(root)}\n" for file in files)
     tree.write(root / "DEBIAN/md5sums", sums)
     architecture = run("dpkg", "--print-architecture").strip()

@@ -5,6 +5,7 @@ import re
 from collections.abc import Iterator
 from pathlib import Path
 
+import baseline
 from program import PackagingError, is_from_toolchain, run
 
 
@@ -34,7 +35,8 @@ def _system_libraries(libraries: list[Path]) -> Iterator[tuple[str, str]]:
         source = run("dpkg-query", "--show", "--showformat=${source:Package}=${source:Version}", package)
         text = Path("/usr/share/doc", package.split(":")[0], "copyright").read_text(encoding="utf-8")
         cited.update(re.findall(r"/usr/share/common-licenses/[\w.+-]*\w", text))
-        yield f"lib/atoll/{library.name}, unmodified; for its source code, run `apt-get source {source}`", text
+        state = "relinked with Atoll's arc4random_buf" if baseline.must_relink(library) else "unmodified"
+        yield f"lib/atoll/{library.name}, {state}; for its source code, run `apt-get source {source}`", text
     for licence in sorted(map(Path, cited)):
         if licence.exists():
             yield str(licence), licence.read_text(encoding="utf-8")

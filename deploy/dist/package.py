@@ -11,7 +11,9 @@ import tarfile
 import tempfile
 from pathlib import Path
 
+import baseline
 import deb
+import mount_helpers
 import platform_wheel
 import program
 import tree
@@ -30,7 +32,8 @@ def distribute(build: tree.Build, scratch: Path, output: Path, *, maintainer: st
     finished = scratch / "finished"
     finished.mkdir()
     portable = scratch / f"atoll-{build.version}-linux-{platform.machine()}"
-    tree.stage(build, portable, prefix="/usr/local", portable=True)
+    tree.stage(build, portable, prefix="/usr/local", bundles=lambda name: name not in baseline.LIBRARIES)
+    baseline.check(portable)
     print("building the wheel", file=sys.stderr)
     platform_wheel.build(build.version, portable, scratch / "wheel", finished, level=level)
     print("building the tarball", file=sys.stderr)
@@ -53,7 +56,7 @@ def _parser() -> argparse.ArgumentParser:
     place.add_argument("--destdir", default="", help="staging directory to prepend to the prefix")
     parser = argparse.ArgumentParser(description=__doc__)
     actions = parser.add_subparsers(dest="action", required=True)
-    actions.add_parser("install", parents=[source, place], help="install the program, man page, completions and systemd unit")
+    actions.add_parser("install", parents=[source, place], help="install the program, man page, completions, unit and mount helpers")
     actions.add_parser("uninstall", parents=[place], help="remove the installed files; configuration and data stay")
     dist = actions.add_parser("dist", parents=[source], help="build a tarball, a Debian package and a wheel")
     dist.add_argument("--output", type=Path, default=Path("dist"), help="directory for the packages (default: %(default)s)")
@@ -71,14 +74,16 @@ def _destination(arguments: argparse.Namespace) -> Path:
 def _execute(arguments: argparse.Namespace) -> None:
     if arguments.action == "uninstall":
         tree.uninstall(_destination(arguments))
+        mount_helpers.uninstall(arguments.prefix, arguments.destdir)
         return
     path = arguments.program.absolute()
     build = tree.Build(path, program.version(path), arguments.checkouts)
     with tempfile.TemporaryDirectory() as scratch:
         if arguments.action == "install":
             destination = _destination(arguments)
-            tree.stage(build, Path(scratch), prefix=arguments.prefix, portable=False)
+            tree.stage(build, Path(scratch), prefix=arguments.prefix, bundles=lambda _: False)
             tree.install(Path(scratch), destination)
+            mount_helpers.install(arguments.prefix, arguments.destdir)
             print(f"installed {destination / 'bin/atoll'}")
         else:
             distribute(build, Path(scratch), arguments.output, maintainer=arguments.maintainer, level=arguments.compression)

@@ -10,8 +10,9 @@ import time
 import zipfile
 from pathlib import Path
 
+import baseline
 import tree
-from program import REPOSITORY, PackagingError, oldest_glibc, run
+from program import REPOSITORY, PackagingError, run
 
 
 def _sdk_files(version: str, scratch: Path) -> dict[str, bytes]:
@@ -30,7 +31,7 @@ def _record(name: str, content: bytes) -> str:
 
 def build(version: str, portable: Path, scratch: Path, output: Path, *, level: int) -> None:
     """pip installs `scripts` in PREFIX/bin and `data` in PREFIX, so the program finds PREFIX/lib/atoll without a launcher."""
-    major, minor = oldest_glibc(portable)
+    major, minor = baseline.oldest_glibc(portable)
     tag = f"py3-none-manylinux_{major}_{minor}_{platform.machine()}"
     info, data = f"atoll-{version}.dist-info", f"atoll-{version}.data"
     script = f"{data}/scripts/atoll"

@@ -39,7 +39,11 @@ def libraries(program: Path) -> dict[str, Path]:
     listing = run("ldd", program)
     if missing := re.findall(r"(\S+) => not found", listing):
         raise PackagingError(f"{program} needs {missing[0]}, which is missing; package it on the machine that built it")
-    return {name: Path(path) for name, path in re.findall(r"(\S+) => (/.+) \(0x", listing) if not _GLIBC.fullmatch(Path(name).name)}
+    return {name: Path(path) for name, path in re.findall(r"(\S+) => (/.+) \(0x", listing) if not is_from_glibc(name)}
+
+
+def is_from_glibc(name: str) -> bool:
+    return _GLIBC.fullmatch(Path(name).name) is not None
 
 
 def is_from_toolchain(library: Path) -> bool:
@@ -59,10 +63,3 @@ def copy(program: Path, prefix: Path, bundled: dict[str, Path]) -> None:
         (prefix / "lib/atoll").mkdir(parents=True)
     for name, library in bundled.items():
         shutil.copyfile(library, prefix / "lib/atoll" / name)
-
-
-def oldest_glibc(prefix: Path) -> tuple[int, int]:
-    """The oldest glibc that has every symbol version that the program and its bundled libraries require."""
-    needs = run("objdump", "--private-headers", prefix / "bin/atoll", *prefix.glob("lib/atoll/*"))
-    versions = [(int(major), int(minor)) for major, minor in re.findall(r"\bGLIBC_(\d+)\.(\d+)", needs)]
-    return max([*versions, (2, 36)] if "GLIBC_ABI_DT_RELR" in needs else versions)

@@ -4,9 +4,11 @@ import functools
 import gzip
 import os
 import shutil
+from collections.abc import Callable
 from dataclasses import dataclass
 from pathlib import Path
 
+import baseline
 import manual
 import notices
 import program
@@ -52,11 +54,13 @@ def files(directory: Path) -> list[Path]:
     return sorted(path for path in directory.rglob("*") if path.is_file())
 
 
-def stage(build: Build, directory: Path, *, prefix: str, portable: bool) -> None:
-    """A portable tree carries every library but glibc. Others carry only the Swift runtime, if it is not linked statically."""
-    bundled = {name: path for name, path in program.libraries(build.program).items() if portable or program.is_from_toolchain(path)}
+def stage(build: Build, directory: Path, *, prefix: str, bundles: Callable[[str], bool]) -> None:
+    """The tree carries the libraries whose sonames `bundles` accepts, and the Swift runtime if it is not linked statically."""
+    bundled = {name: path for name, path in program.libraries(build.program).items() if bundles(name) or program.is_from_toolchain(path)}
     write(directory / NOTICES, notices.render(build.checkouts, bundled))
     program.copy(build.program, directory, bundled)
+    for library in filter(baseline.must_relink, bundled.values()):
+        baseline.relink(library, directory / "lib/atoll" / library.name)
     for path, content in build.help_files.items():
         write(directory / path, content)
     write(directory / LICENSE, (program.REPOSITORY / "LICENSE").read_bytes())

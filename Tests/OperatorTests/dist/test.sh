@@ -1,12 +1,12 @@
 #!/bin/sh
-# Installs each output of `make dist` in a fresh minimal root of this machine's Debian release, and uses it there. Needs root.
-# Usage: test.sh DIST CACHE, where CACHE keeps the pristine root between runs.
+# Installs each output of `make dist` in fresh minimal roots of Debian 12 and 13, and uses it there. Needs root.
+# Usage: test.sh DIST CACHE, where CACHE keeps the pristine roots between runs.
 set -eu
 here=$(cd "$(dirname "$0")" && pwd)
 fail() { echo "cannot test the packages: $1" >&2; exit 1; }
 [ $# = 2 ] || fail "expected two arguments, DIST and CACHE"
 [ "$(id -u)" = 0 ] || fail "debootstrap and chroot need root; use sudo"
-"$here/../../../deploy/install-packages.sh" debootstrap iproute2 python3-pip
+"$here/../../../deploy/install-packages.sh" iproute2 python3-pip
 mkdir -p "$2"
 cache=$(cd "$2" && pwd)
 exec 9>"$cache/lock"
@@ -14,20 +14,6 @@ flock --nonblock 9 || fail "another test is using $cache; wait for it"
 
 # Mounts and processes exist only in these namespaces, so deleting a root afterwards cannot reach the host's files.
 isolated() { unshare --mount --propagation private --pid --fork --kill-child "$@"; }
-
-# shellcheck source=/dev/null
-suite=$(. /etc/os-release && echo "$VERSION_CODENAME")
-pristine=$cache/$suite
-if [ ! -d "$pristine" ]; then
-    # shellcheck disable=SC2016
-    mirror=$(apt-get indextargets --format '$(REPO_URI)' 'Label: Debian' "Codename: $suite" | head -1)
-    [ -n "$mirror" ] || fail "apt has no Debian source for $suite; run apt-get update"
-    echo "== creating a minimal $suite root"
-    rm -rf --one-file-system "$pristine.partial"
-    isolated --mount-proc debootstrap --variant=minbase "$suite" "$pristine.partial" "$mirror" >"$cache/debootstrap.log" 2>&1 ||
-        fail "debootstrap failed; see $cache/debootstrap.log"
-    mv "$pristine.partial" "$pristine"
-fi
 
 [ -f "$1/SHA256SUMS" ] || fail "$1 has no SHA256SUMS; run make dist"
 dist=$(cd "$1" && pwd)
@@ -37,12 +23,12 @@ trap 'rm -rf --one-file-system "$root"' EXIT
 trap 'exit 130' INT TERM
 
 fresh_root() {
-    echo "== $1"
+    echo "== $suite: $1"
     rm -rf --one-file-system "$root"
-    cp -a "$pristine" "$root"
+    cp -a "$cache/$suite" "$root"
     cp -L /etc/resolv.conf /etc/hosts "$root/etc/"
     apt-config dump Acquire::http Acquire::https >"$root/etc/apt/apt.conf.d/host"
-    [ ! -c /dev/fuse ] || cp -a /dev/fuse "$root/dev/"
+    [ ! -c /dev/fuse ] || { cp -a /dev/fuse "$root/dev/" && chmod 666 "$root/dev/fuse"; }
     cp -r "$dist" "$root/dist"
     cp "$here/test-steps.sh" "$root/"
 }
@@ -61,16 +47,32 @@ step() {
     ' sh "$root" "$name" "$*" </dev/null
 }
 
-fresh_root tarball
-step use_tarball --net
+# test_release SUITE GLIBC_MINOR PYTHON
+test_release() {
+    suite=$1
+    needed=$(basename "$dist"/*.whl | sed 's/.*manylinux_2_\([0-9]*\)_.*/\1/')
+    if [ "$needed" -gt "$2" ]; then
+        echo "== $suite is not tested: the packages were built on a newer system, and need glibc 2.$needed"
+        return
+    fi
+    "$here/debian-root.sh" "$suite" "$cache"
 
-fresh_root "Debian package"
-step install_deb
-step use_deb --net
+    fresh_root tarball
+    step use_tarball --net
 
-fresh_root wheel
-python3 -m pip download --quiet --dest "$root/wheels" "$dist"/*.whl
-step install_python
-step use_wheel --net
+    fresh_root "Debian package"
+    step install_deb
+    step use_deb --net
 
-echo "all packages work"
+    fresh_root wheel
+    python3 -m pip download --quiet --python-version "$3" --only-binary :all: --dest "$root/wheels" "$dist"/*.whl
+    step install_python
+    step use_wheel --net
+    tested="$tested $suite"
+}
+
+tested=""
+test_release bookworm 36 3.11
+test_release trixie 41 3.13
+[ -n "$tested" ] || fail "they are too new for both releases; build them on Debian 12"
+echo "all packages work on:$tested"
