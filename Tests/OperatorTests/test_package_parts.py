@@ -54,6 +54,13 @@ def test_the_relinked_expat_meets_the_baseline_and_parses(tmp_path):
         expat.XML_ParserFree(parser)
 
 
+@needs_tools
+def test_expat_is_not_relinked_on_newer_systems(tmp_path, monkeypatch):
+    compile_program(tmp_path, "XML_ExpatVersion", "-lexpat")
+    monkeypatch.setattr(platform, "libc_ver", lambda: ("glibc", "2.41"))
+    assert not baseline.must_relink(program.libraries(tmp_path / "bin/atoll")["libexpat.so.1"])
+
+
 def links(root):
     return [os.readlink(link) for link in root.rglob("*mount.fuse.atoll")]
 

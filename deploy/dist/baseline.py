@@ -24,6 +24,11 @@ def _format(version: Version) -> str:
     return ".".join(map(str, version))
 
 
+def _is_reachable() -> bool:
+    """A build on a system newer than Debian 12 cannot meet the baseline."""
+    return _parse(platform.libc_ver()[1]) <= _DEBIAN_12_GLIBC
+
+
 def _binaries(prefix: Path) -> list[Path]:
     return [prefix / "bin/atoll", *sorted(prefix.glob("lib/atoll/*"))]
 
@@ -40,7 +45,7 @@ def oldest_glibc(prefix: Path) -> Version:
 
 def must_relink(library: Path) -> bool:
     """Debian 12's Expat needs glibc 2.36 for one function."""
-    return library.name == "libexpat.so.1" and _required("GLIBC", library) == _DEBIAN_12_GLIBC
+    return library.name == "libexpat.so.1" and _is_reachable() and _required("GLIBC", library) == _DEBIAN_12_GLIBC
 
 
 def relink(library: Path, target: Path) -> None:
@@ -63,10 +68,9 @@ def violations(prefix: Path) -> list[str]:
 
 
 def check(prefix: Path) -> None:
-    """A build on a system newer than Debian 12 cannot meet the baseline, so it gets only a warning."""
     if not (found := violations(prefix)):
         return
-    if _parse(platform.libc_ver()[1]) <= _DEBIAN_12_GLIBC:
+    if _is_reachable():
         raise PackagingError(f"the tarball and the wheel would not run on Ubuntu 22.04: {', '.join(found)}; remove that dependency")
     glibc = _format(oldest_glibc(prefix))
     print(f"warning: these packages need glibc {glibc} or later; for older systems, build them on Debian 12", file=sys.stderr)
