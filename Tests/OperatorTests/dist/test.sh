@@ -29,6 +29,8 @@ fresh_root() {
     cp -L /etc/resolv.conf /etc/hosts "$root/etc/"
     apt-config dump Acquire::http Acquire::https >"$root/etc/apt/apt.conf.d/host"
     [ ! -c /dev/fuse ] || { cp -a /dev/fuse "$root/dev/" && chmod 666 "$root/dev/fuse"; }
+    # fusermount3 needs this link, which systemd or a container engine would create.
+    ln -sf ../proc/self/mounts "$root/etc/mtab"
     cp -r "$dist" "$root/dist"
     cp "$here/test-steps.sh" "$root/"
 }
