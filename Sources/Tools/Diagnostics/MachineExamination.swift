@@ -49,7 +49,7 @@ struct MachineExamination {
                 .doubtful, "open files", "\(found); raise the hard limit to \(Self.wantedFiles) with `ulimit -Hn` or systemd's LimitNOFILE="
             )
         }
-        return Finding(.good, "open files", found)
+        return Finding(.good, "open files", "\(found); nodes and mounts raise their own soft limit")
     }
 
     private var memory: Finding {

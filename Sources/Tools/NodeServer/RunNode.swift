@@ -31,6 +31,7 @@ package func runNode(configurationFile: String, readyFile: String?, endsWithInpu
 /// what it leads and leaves. Errors at the start end it at once, with one line.
 private func runNode(_ config: NodeConfig, readyFile: String?, endsWithInput: Bool) async throws {
     Allocator.configure()
+    OpenFileLimit.raise()
     var logger = Logger(label: "atoll")
     logger[metadataKey: "node"] = "\(config.node.name)"
     logger[metadataKey: "region"] = "\(config.node.region)"

@@ -58,6 +58,7 @@ package actor Mounter {
     {
         guard geteuid() == 0 else { throw CommandFailure("csi mounter", "", "it needs root", hint: "run it in a privileged container") }
         try MountPoint.requireFUSE()
+        OpenFileLimit.raise()
         try LocalFiles.makeDirectory(stateDirectory + "/volumes", mode: 0o700)
         let settings = MounterSettings(
             directory: MountPoint(stateDirectory).path, cacheArguments: cacheArguments, controlGroups: try cgroups.map(ControlGroups.init))

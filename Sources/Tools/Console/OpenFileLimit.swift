@@ -1,9 +1,11 @@
 import Foundation
 
 /// How many files a process may have open. What is raised here holds for the processes started later.
-enum OpenFileLimit {
-    /// Raises the limit towards `wanted` as far as the machine lets; what it is then.
-    static func raise(to wanted: Int) -> Int {
+package enum OpenFileLimit {
+    /// Raises the soft limit towards `wanted`, up to the hard limit, and returns it. A server must do that itself: systemd and
+    /// containerd start processes with a soft limit of 1,024.
+    @discardableResult
+    package static func raise(to wanted: Int = 1 << 20) -> Int {
         var limit = rlimit()
         guard getrlimit(__rlimit_resource_t(RLIMIT_NOFILE.rawValue), &limit) == 0 else { return 0 }
         if limit.rlim_cur < rlim_t(wanted) {
