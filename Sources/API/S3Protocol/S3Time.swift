@@ -3,22 +3,11 @@ internal import Glibc
 package import Primitives
 
 extension WallTime {
-    private static let months = ["Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"]
-
     /// `20130524T000000Z`
     package var amzDate: String { rfc3339.filter { $0 != "-" && $0 != ":" } }
 
     /// `2013-05-24T00:00:00.000Z`. Whole seconds, so that a listing agrees with `Last-Modified`.
     package var xmlDate: String { rfc3339.dropLast() + ".000Z" }
-
-    /// `Fri, 24 May 2013 00:00:00 GMT`
-    package var httpDate: String {
-        var (time, civil) = (time_t(seconds), tm())
-        gmtime_r(&time, &civil)
-        let weekday = ["Sun", "Mon", "Tue", "Wed", "Thu", "Fri", "Sat"][Int(civil.tm_wday)]
-        let fields = rfc3339.split { "-TZ".contains($0) }
-        return "\(weekday), \(fields[2]) \(Self.months[Int(civil.tm_mon)]) \(fields[0]) \(fields[3]) GMT"
-    }
 
     package init?(amzDate text: String) {
         guard text.utf8.count == 16 else { return nil }

@@ -1,15 +1,14 @@
 internal import APISchema
 internal import FileAPI
 internal import HTTPTypes
-internal import Hummingbird
+internal import HummingbirdCore
 internal import Logging
+internal import NIOCore
 internal import NodeAPI
 internal import Primitives
 
 /// Matches, bounds and authenticates a request, calls its handler, and turns every error into JSON.
-struct APIResponder: HTTPResponder {
-    typealias Context = PeerRequestContext
-
+struct APIResponder: Sendable {
     private let service: any NodeService
     private let table: RouteTable
     private let authenticator: Authenticator
@@ -52,7 +51,7 @@ struct APIResponder: HTTPResponder {
 
     /// An answer to HEAD has no content, whatever it says (RFC 9110 §9.3.2): bytes after its head would be taken
     /// for the beginning of the connection's next answer.
-    func respond(to request: Request, context: PeerRequestContext) async throws -> Response {
+    func respond(to request: Request) async throws -> Response {
         let audit = RequestAudit(request, service: service)
         var response: Response
         do { response = try await RequestAudit.$current.withValue(audit) { try await answer(to: request) } } catch {
@@ -81,10 +80,10 @@ struct APIResponder: HTTPResponder {
                 FileFailure(
                     .unavailable, operation: request.method.rawValue, object: "API", cause: "the node is stopping", hint: "try another node"
                 ))
-        } catch let error as any HTTPResponseError {
+        } catch let error as NIOTooManyBytesError {
             return .failure(
                 FileFailure(.invalid, operation: request.method.rawValue, object: "request", cause: "\(error)"),
-                status: Int(error.status.code))
+                status: 413)
         }
         // Anything else is a broken connection: let it break.
     }

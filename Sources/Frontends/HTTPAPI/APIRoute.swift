@@ -1,4 +1,5 @@
-internal import Hummingbird
+internal import HTTPTypes
+internal import HummingbirdCore
 internal import NodeAPI
 
 /// One route of the API: what it matches, who may call it, what it is documented as, what it does.

@@ -2,7 +2,7 @@ package import Catalog
 package import FileAPI
 internal import FileService
 internal import HTTPTypes
-internal import Hummingbird
+internal import HummingbirdCore
 internal import NodeAPI
 internal import Primitives
 

@@ -1,5 +1,6 @@
 internal import APISchema
-internal import Hummingbird
+internal import HTTPTypes
+internal import HummingbirdCore
 
 /// The OpenAPI 3.1 document of the routes, made from the same table that serves them.
 struct OpenAPIDocument {

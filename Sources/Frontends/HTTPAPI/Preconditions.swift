@@ -1,6 +1,6 @@
 internal import FileAPI
 internal import HTTPTypes
-internal import Hummingbird
+internal import HummingbirdCore
 internal import Primitives
 
 /// The target of a conditional request.

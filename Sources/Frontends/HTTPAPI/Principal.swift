@@ -1,7 +1,7 @@
 internal import Catalog
 internal import FileAPI
 internal import HTTPTypes
-internal import Hummingbird
+internal import HummingbirdCore
 internal import NodeAPI
 internal import Primitives
 

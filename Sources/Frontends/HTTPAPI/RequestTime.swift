@@ -1,7 +1,7 @@
 internal import APISchema
 internal import FileAPI
 internal import HTTPTypes
-internal import Hummingbird
+internal import HummingbirdCore
 internal import Primitives
 
 /// The time limits in a request's headers. No change may begin after them: the client has given up, and may have made others.

@@ -1,3 +1,4 @@
+internal import APISchema
 import Catalog
 import HTTPAPI
 import HTTPTypes

@@ -1,6 +1,6 @@
 internal import FileAPI
 internal import HTTPTypes
-internal import Hummingbird
+internal import HummingbirdCore
 
 extension HTTPField.Name {
     static let atollCSRF = Self("atoll-csrf")!

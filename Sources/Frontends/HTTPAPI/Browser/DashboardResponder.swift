@@ -1,7 +1,7 @@
 internal import Dashboard
 internal import FileAPI
 internal import HTTPTypes
-internal import Hummingbird
+internal import HummingbirdCore
 internal import NIOCore
 internal import NodeAPI
 internal import Primitives

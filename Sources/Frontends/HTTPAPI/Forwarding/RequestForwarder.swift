@@ -3,7 +3,7 @@ internal import APISchema
 internal import AsyncHTTPClient
 internal import FileAPI
 internal import HTTPTypes
-internal import Hummingbird
+internal import HummingbirdCore
 internal import NIOCore
 internal import NIOHTTP1
 internal import NodeAPI

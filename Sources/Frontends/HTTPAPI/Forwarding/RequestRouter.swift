@@ -2,7 +2,7 @@ internal import APISchema
 internal import Catalog
 internal import FileAPI
 internal import HTTPTypes
-internal import Hummingbird
+internal import HummingbirdCore
 package import NodeAPI
 package import Primitives
 internal import Synchronization

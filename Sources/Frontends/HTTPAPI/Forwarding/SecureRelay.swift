@@ -1,7 +1,7 @@
 internal import APISchema
 internal import FileAPI
 internal import HTTPTypes
-internal import Hummingbird
+internal import HummingbirdCore
 
 // A token that arrived over TLS is never relayed over plain HTTP.
 

@@ -1,9 +1,8 @@
 package import FileAPI
-internal import HTTPTypes
-internal import Hummingbird
 internal import HummingbirdCore
 internal import Logging
 internal import NIOCore
+internal import NIOPosix
 internal import NodeAPI
 internal import Primitives
 internal import ServiceLifecycle
@@ -29,17 +28,21 @@ struct APIListener: Sendable {
             let http = HTTP1Channel(responder: answer, configuration: .init(idleTimeout: .seconds(Int64(gate.idleSeconds))))
             return ListenerChannel(api: APIChannel(http: http, gate: gate), certificate: certificate)
         }
-        let application = Application(
-            responder: ListenerResponder(api: responder, isSecure: certificate != nil),
-            server: server,
-            configuration: .init(address: .hostname(address.host, port: address.port), backlog: 1_024),
-            onServerRunning: { channel in
-                announce.yield(channel.localAddress?.port ?? 0)
-                announce.finish()
-            },
-            eventLoopGroupProvider: gate.service.eventLoop.map { .shared($0) } ?? .singleton,
-            logger: quiet)
-        let group = ServiceGroup(configuration: .init(services: [application], gracefulShutdownSignals: [], logger: quiet))
+        let listener = ListenerResponder(api: responder, isSecure: certificate != nil, logger: logger)
+        let service: any Service
+        do {
+            service = try server.buildServer(
+                configuration: .init(address: .hostname(address.host, port: address.port), backlog: 1_024),
+                eventLoopGroup: gate.service.eventLoop ?? MultiThreadedEventLoopGroup.singleton, logger: quiet,
+                responder: { (request, writer: consuming ResponseWriter, channel) in
+                    try await listener.respond(to: request, writer, channel)
+                },
+                onServerRunning: { channel in
+                    try? await channel.backOffAfterAcceptErrors().get()
+                    announce.yield(channel.localAddress?.port ?? 0)
+                })
+        } catch { throw FileFailure(.ioError, operation: "listen", object: address.description, cause: "\(error)") }
+        let group = ServiceGroup(configuration: .init(services: [service], gracefulShutdownSignals: [], logger: quiet))
         let running = Task {
             let watch = Task { await certificate?.watch(logger: logger) }
             defer {
@@ -49,7 +52,7 @@ struct APIListener: Sendable {
             try await group.run()
         }
         for await port in ports { return APIListener(port: port, group: group, running: running) }
-        throw await .ofListener(running, at: "\(address.host):\(address.port)", name: certificate == nil ? "http" : "https")
+        throw await .ofListener(running, at: address.description, name: certificate == nil ? "http" : "https")
     }
 
     /// Takes no new connections, and waits at most `within` for the requests in progress.
@@ -72,32 +75,6 @@ private struct ListenerChannel: ServerChildChannel {
     }
 
     func handle(value: HTTP1Channel.Value, logger: Logger) async { await api.handle(value: value, logger: logger) }
-}
-
-struct PeerRequestContext: RequestContext {
-    var coreContext: CoreRequestContextStorage
-    let peer: String?
-
-    init(source: ApplicationRequestContextSource) {
-        coreContext = CoreRequestContextStorage(source: source)
-        peer = source.channel.remoteAddress?.ipAddress
-    }
-}
-
-/// Adds the peer's address. Marks requests that arrived over TLS, so that they are forwarded only over TLS and the login cookie gets the `Secure` attribute.
-private struct ListenerResponder: HTTPResponder {
-    typealias Context = PeerRequestContext
-
-    let api: APIResponder
-    let isSecure: Bool
-
-    func respond(to request: Request, context: PeerRequestContext) async throws -> Response {
-        var head = request.head
-        head.headerFields[.atollPeer] = context.peer
-        head.headerFields[.atollTLS] = isSecure ? "1" : nil
-        if isSecure { head.headerFields[.forwardedProtocol] = "https" }
-        return try await api.respond(to: Request(head: head, body: request.body), context: context)
-    }
 }
 
 extension FileFailure {

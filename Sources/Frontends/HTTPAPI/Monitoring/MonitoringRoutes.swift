@@ -1,4 +1,5 @@
-internal import Hummingbird
+internal import HTTPTypes
+internal import HummingbirdCore
 internal import NodeAPI
 
 /// The routes that probes and Prometheus call.

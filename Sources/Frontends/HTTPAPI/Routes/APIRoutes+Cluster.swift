@@ -2,7 +2,9 @@ internal import APISchema
 internal import Catalog
 internal import FileAPI
 internal import Foundation
-internal import Hummingbird
+internal import HTTPTypes
+internal import HummingbirdCore
+internal import NIOCore
 internal import NodeAPI
 internal import Primitives
 

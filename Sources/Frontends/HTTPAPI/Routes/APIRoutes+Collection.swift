@@ -1,7 +1,7 @@
 internal import APISchema
 internal import FileAPI
 internal import HTTPTypes
-internal import Hummingbird
+internal import HummingbirdCore
 internal import NodeAPI
 
 /// Garbage collection on request. Both routes answer from memory.

@@ -2,7 +2,7 @@ internal import APISchema
 internal import Catalog
 internal import FileAPI
 internal import HTTPTypes
-internal import Hummingbird
+internal import HummingbirdCore
 internal import Primitives
 
 /// The list of file systems, and lookup by name.

@@ -2,7 +2,8 @@ internal import APISchema
 internal import Catalog
 internal import FileAPI
 internal import FileService
-internal import Hummingbird
+internal import HTTPTypes
+internal import HummingbirdCore
 internal import NodeAPI
 internal import Primitives
 

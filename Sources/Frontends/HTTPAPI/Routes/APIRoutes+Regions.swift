@@ -3,7 +3,7 @@ internal import APISchema
 package import Catalog
 package import FileAPI
 internal import HTTPTypes
-internal import Hummingbird
+internal import HummingbirdCore
 internal import NodeAPI
 internal import Placement
 package import Primitives

@@ -3,7 +3,7 @@ internal import Catalog
 internal import FileAPI
 internal import FileService
 internal import HTTPTypes
-internal import Hummingbird
+internal import HummingbirdCore
 internal import NodeAPI
 internal import Primitives
 internal import ServiceLifecycle

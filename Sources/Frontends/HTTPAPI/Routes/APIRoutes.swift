@@ -1,4 +1,5 @@
-internal import Hummingbird
+internal import HTTPTypes
+internal import HummingbirdCore
 internal import NodeAPI
 
 /// All routes of API v1. What a group of them does is in the extension named after it.

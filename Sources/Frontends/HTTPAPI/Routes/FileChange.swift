@@ -2,7 +2,7 @@ internal import APISchema
 internal import FileAPI
 internal import FileService
 internal import HTTPTypes
-internal import Hummingbird
+internal import HummingbirdCore
 internal import NIOCore
 internal import Primitives
 

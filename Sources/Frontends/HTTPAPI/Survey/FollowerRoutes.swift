@@ -3,7 +3,7 @@ internal import APISchema
 internal import Catalog
 internal import FileAPI
 internal import HTTPTypes
-internal import Hummingbird
+internal import HummingbirdCore
 internal import NodeAPI
 internal import Primitives
 

@@ -1,3 +1,4 @@
+internal import APISchema
 import FileAPI
 import FileService
 import HTTPAPI

@@ -1,0 +1,49 @@
+internal import APISchema
+internal import HTTPTypes
+internal import HummingbirdCore
+internal import Logging
+internal import NIOCore
+internal import NIOHTTP1
+internal import Primitives
+internal import Synchronization
+
+/// Passes a listener's requests to the API, and writes the responses.
+///
+/// It adds the peer's address. It marks requests that arrived over TLS, so that they are forwarded only over TLS and the login cookie
+/// gets the `Secure` attribute.
+struct ListenerResponder: Sendable {
+    private static let lastDate = Mutex<(second: Int64, text: String)>((-1, ""))
+
+    let api: APIResponder
+    let isSecure: Bool
+    let logger: Logger
+
+    /// The value of the Date header, formatted at most once a second.
+    private static var date: String {
+        let now = WallTime.now()
+        return lastDate.withLock { last in
+            if last.second != now.seconds { last = (now.seconds, now.httpDate) }
+            return last.text
+        }
+    }
+
+    /// The channel answers a thrown `HTTPParserError` with status 400, so none may escape once a response has begun.
+    func respond(to request: Request, _ writer: consuming ResponseWriter, _ channel: any Channel) async throws {
+        var response = try await self.response(to: request, from: channel.remoteAddress?.ipAddress)
+        response.headers[.date] = Self.date
+        do { try await writer.write(response: response.head, body: response.body) } catch is HTTPParserError {
+            throw ChannelError.inputClosed
+        }
+    }
+
+    private func response(to request: Request, from peer: String?) async throws -> Response {
+        var head = request.head
+        head.headerFields[.atollPeer] = peer
+        head.headerFields[.atollTLS] = isSecure ? "1" : nil
+        if isSecure { head.headerFields[.forwardedProtocol] = "https" }
+        do { return try await api.respond(to: Request(head: head, body: request.body)) } catch let error where !(error is HTTPParserError) {
+            logger.debug("request failed", metadata: ["error": "\(error)"])
+            return Response(status: .internalServerError)
+        }
+    }
+}
