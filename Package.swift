@@ -89,6 +89,25 @@ let httpClient: Target.Dependency = .product(name: "AsyncHTTPClient", package: "
 let lifecycle: Target.Dependency = .product(name: "ServiceLifecycle", package: "swift-service-lifecycle")
 let arguments: Target.Dependency = .product(name: "ArgumentParser", package: "swift-argument-parser")
 
+/// The dependencies of our dependencies, each with one of its products. They are pinned here because `Package.resolved` is not committed.
+let indirect: [(name: String, version: Version, product: String)] = [
+    ("swift-algorithms", "1.2.1", "Algorithms"),
+    ("swift-asn1", "1.7.4", "SwiftASN1"),
+    ("swift-async-algorithms", "1.1.4", "AsyncAlgorithms"),
+    ("swift-atomics", "1.3.0", "Atomics"),
+    ("swift-certificates", "1.21.1", "X509"),
+    ("swift-configuration", "1.4.0", "Configuration"),
+    ("swift-crypto", "4.5.2", "Crypto"),
+    ("swift-distributed-tracing", "1.7.3", "Tracing"),
+    ("swift-http-structured-headers", "1.7.0", "RawStructuredFieldValues"),
+    ("swift-metrics", "2.13.0", "Metrics"),
+    ("swift-nio-extras", "1.35.2", "NIOExtras"),
+    ("swift-nio-transport-services", "1.28.0", "NIOTransportServices"),
+    ("swift-numerics", "1.1.1", "RealModule"),
+    ("swift-service-context", "1.5.1", "ServiceContextModule"),
+    ("swift-system", "1.8.1", "SystemPackage"),
+]
+
 let package = Package(
     name: "atoll",
     products: [.executable(name: "atoll", targets: ["atoll"]), .library(name: "AtollClient", targets: ["AtollClient"])],
@@ -338,6 +357,15 @@ let package = Package(
         .testTarget(name: "TidyTests", swiftSettings: strict),
     ]
 )
+
+package.dependencies += indirect.map { name, version, _ in
+    // Its dependents turn the default traits of swift-configuration off.
+    .package(url: "https://github.com/apple/\(name).git", exact: version, traits: name == "swift-configuration" ? [] : [.defaults])
+}
+// SwiftPM warns of a package that no target names. The condition is never true, so nothing more is built.
+package.targets.first { $0.name == "TestSupport" }?.dependencies += indirect.map { name, _, product in
+    .product(name: product, package: name, condition: .when(platforms: [.wasi]))
+}
 
 // `make quick` names one test target. Without the others, the test bundle needs only what that target imports.
 if let chosen = Context.environment["ATOLL_TEST_TARGET"] {
