@@ -358,6 +358,11 @@ let package = Package(
     ]
 )
 
+// These start other modules, print, or wait for the cluster. Optimising them would only slow the release build.
+for target in package.targets where ["Reports", "CSIDriver", "NodeServer", "Diagnostics", "atoll"].contains(target.name) {
+    target.swiftSettings?.append(.unsafeFlags(["-Onone", "-assert-config", "Release"], .when(configuration: .release)))
+}
+
 package.dependencies += indirect.map { name, version, _ in
     // Its dependents turn the default traits of swift-configuration off.
     .package(url: "https://github.com/apple/\(name).git", exact: version, traits: name == "swift-configuration" ? [] : [.defaults])
