@@ -26,7 +26,9 @@ extension FileFailure {
         let unanswered = isHarmless ? "see `atoll status`" : "outcome unknown; see `atoll status`, and check before retrying"
         switch error {
         case let failure as FileFailure: self = failure
-        case is NeverSent: self = make(.unavailable, "no connection to \(address) for operations", hint: "see `atoll status`" + Self.mark)
+        case let error as NeverSent:
+            let reason = error.cause.map { ": \(($0 as? FileFailure)?.cause ?? "\($0)")" } ?? ""
+            self = make(.unavailable, "no connection to \(address) for operations\(reason)", hint: "see `atoll status`" + Self.mark)
         case let error as HTTPClientError where [.connectTimeout, .tlsHandshakeTimeout, .getConnectionFromPoolTimeout].contains(error):
             self = make(.unavailable, "no connection to \(address) in time", hint: "see `atoll status`" + Self.mark)
         case let error as HTTPClientError where error == .deadlineExceeded || error == .readTimeout || error == .writeTimeout:

@@ -121,7 +121,7 @@ final class OperationConnections: Sendable {
     private func open(_ place: Int) async throws -> OperationConnection? {
         let made: Result<OperationConnection?, any Error>
         do { made = .success(try await connect()) } catch let error as NIOConnectionError { made = .failure(error) } catch {
-            made = .failure(NeverSent())
+            made = .failure(NeverSent(cause: error))
         }
         let isOver = state.withLock { state in
             state.lines[place].opening = nil

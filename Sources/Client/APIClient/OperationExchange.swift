@@ -51,4 +51,7 @@ final class OperationExchange: Sendable {
 }
 
 /// The node has not seen it.
-struct NeverSent: Error {}
+struct NeverSent: Error {
+    /// Why the connection could not be opened; nil if it had been open.
+    var cause: (any Error)?
+}

@@ -41,7 +41,7 @@ package final class ClientTrust: Sendable {
     package static func learn(_ pem: String, for addresses: [String]) {
         let new = addresses.filter { APIAddress.isSecure($0) && learnedAuthorities(for: $0) != pem }
         guard !new.isEmpty, !pem.isEmpty, let authorities = try? NIOSSLCertificate.fromPEMBytes(Array(pem.utf8)) else { return }
-        var configuration = systemConfiguration
+        var configuration = baseConfiguration
         configuration.additionalTrustRoots = [.certificates(authorities)]
         learned.withLock { [configuration] learned in
             for address in new where learned.count < learnedLimit || learned[address] != nil { learned[address] = (pem, configuration) }
@@ -64,6 +64,12 @@ package final class ClientTrust: Sendable {
     /// Nil for a plain HTTP address. Once the file has been read, a version that is missing or invalid is ignored.
     func configuration(for address: String) throws(FileFailure) -> TLSConfiguration? {
         guard APIAddress.isSecure(address) else { return nil }
+        var configuration = try ownConfiguration(for: address)
+        configuration.trustRoots = SystemRoots.current
+        return configuration
+    }
+
+    private func ownConfiguration(for address: String) throws(FileFailure) -> TLSConfiguration {
         if let taken = Self.learned.withLock({ $0[address]?.configuration }), caFile == nil { return taken }
         let known = loaded.withLock { $0 }
         if let known, ContinuousClock.now < known.readAt + Self.rereadInterval { return known.configuration }
@@ -77,16 +83,15 @@ package final class ClientTrust: Sendable {
         return current.configuration
     }
 
-    private static var systemConfiguration: TLSConfiguration {
+    private static var baseConfiguration: TLSConfiguration {
         var configuration = TLSConfiguration.makeClientConfiguration()
         configuration.minimumTLSVersion = .tlsv12
         configuration.shutdownTimeout = .seconds(1)
-        configuration.trustRoots = systemRoots
         return configuration
     }
 
     private func load(_ known: Loaded?) throws(FileFailure) -> Loaded {
-        var configuration = Self.systemConfiguration
+        var configuration = Self.baseConfiguration
         guard let caFile else { return Loaded(pem: [], configuration: configuration, readAt: .now) }
         func failure(_ reason: String) -> FileFailure {
             FileFailure(
@@ -106,17 +111,7 @@ package final class ClientTrust: Sendable {
         return Loaded(pem: pem, configuration: configuration, readAt: .now)
     }
 
-    /// A directory of hashed names is preferred to a bundle, because it is read on demand. A minimal container has neither.
-    private static let systemRoots: NIOSSLTrustRoots = {
-        let files = FileManager.default
-        if let bundle = file(in: "SSL_CERT_FILE"), files.isReadableFile(atPath: bundle) { return .file(bundle) }
-        let directory = "/etc/ssl/certs"
-        if (try? files.contentsOfDirectory(atPath: directory))?.contains(where: { $0.hasSuffix(".0") }) == true { return .file(directory) }
-        let bundles = ["/etc/ssl/certs/ca-certificates.crt", "/etc/pki/tls/certs/ca-bundle.crt", "/etc/ssl/cert.pem"]
-        return bundles.first { files.isReadableFile(atPath: $0) }.map { .file($0) } ?? .certificates([])
-    }()
-
-    private static func file(in variable: String) -> String? {
+    static func file(in variable: String) -> String? {
         ProcessInfo.processInfo.environment[variable].flatMap { $0.isEmpty ? nil : $0 }
     }
 }
