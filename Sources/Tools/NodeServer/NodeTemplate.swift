@@ -37,6 +37,14 @@ package struct NodeTemplate {
     package var opensPlainHTTP = false
     package var weight = 100
     package var beginsRegion = false
+    /// Further names and addresses of the node.
+    package var aliases: [String] = []
+
+    /// `::` serves both address families, but cannot be bound on a machine without IPv6. Gossip to an IPv6 peer needs it too.
+    private var listenHost: String {
+        let usesIPv6 = ([member.host] + aliases).contains { $0.contains(":") } || seeds.contains { $0.hasPrefix("[") }
+        return usesIPv6 ? Self.quoted("::") : "0.0.0.0"
+    }
 
     package init(joining id: UInt64, _ member: Member, seeds: [String]) {
         (self.id, self.member, founders, self.seeds) = (id, member, [], seeds)
@@ -80,7 +88,7 @@ package struct NodeTemplate {
             tls_dir: \(Self.scalar(directory))
             gossip_key_file: \(Self.scalar(directory + "/gossip-keys"))
             admin_token_file: \(Self.scalar(directory + "/admin-token"))
-            listen: {host: 0.0.0.0, peer: 7400, gossip: 7400, https: 7443, http: 7480\(opensPlainHTTP ? "" : ", http_host: 127.0.0.1")}
+            listen: {host: \(listenHost), peer: 7400, gossip: 7400, https: 7443, http: 7480\(opensPlainHTTP ? "" : ", http_host: 127.0.0.1")}
             advertise_host: \(Self.scalar(member.host))
             \(founders.isEmpty ? "" : "bootstrap:\n" + bootstrap.joined())seeds: [\(seeds.map(Self.quoted).joined(separator: ", "))]
             limits: {weight: \(weight)}

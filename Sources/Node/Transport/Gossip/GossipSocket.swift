@@ -109,7 +109,10 @@ package final class GossipSocket: Sendable {
 
     /// Seals and sends; what cannot be sent is dropped and counted, as the network would.
     package func send(_ payload: [UInt8], to endpoint: GossipEndpoint) {
-        guard payload.count <= Self.payloadLimit, let address = resolver.address(host: endpoint.host, port: endpoint.port) else {
+        let needsIPv4 = state.withLock { $0.channel }?.localAddress?.protocol != .inet6
+        guard payload.count <= Self.payloadLimit,
+            let address = resolver.address(host: endpoint.host, port: endpoint.port, needsIPv4: needsIPv4)
+        else {
             return count { $0.dropped += 1 }
         }
         let (channel, packet): ((any Channel)?, [UInt8]?) = state.withLock { state in

@@ -1,3 +1,4 @@
+internal import Glibc
 internal import NIOCore
 internal import NIOPosix
 internal import Primitives
@@ -23,7 +24,8 @@ final class HostResolver: Sendable {
 
     init(pool: NIOThreadPool = .singleton) { self.pool = pool }
 
-    func address(host: String, port: Int) -> SocketAddress? {
+    /// `needsIPv4` is for a socket that cannot send to a name's IPv6 address.
+    func address(host: String, port: Int, needsIPv4: Bool = false) -> SocketAddress? {
         let key = Key(host: host, port: port)
         let now = Instant.now
         let (known, isFresh) = entries.withLock { entries in
@@ -38,10 +40,20 @@ final class HostResolver: Sendable {
         // Marks the look-up as begun, so that there is one of it at a time; the old answer serves on.
         remember(key, known, until: now + Self.lifetime)
         pool.submit { [self] state in
-            guard case .active = state, let address = try? SocketAddress.makeAddressResolvingHost(host, port: port) else { return }
+            guard case .active = state, let address = Self.lookUp(key, needsIPv4: needsIPv4) else { return }
             remember(key, address, until: .now + Self.lifetime)
         }
         return known
+    }
+
+    private static func lookUp(_ key: Key, needsIPv4: Bool) -> SocketAddress? {
+        guard needsIPv4 else { return try? SocketAddress.makeAddressResolvingHost(key.host, port: key.port) }
+        var hints = addrinfo()
+        hints.ai_family = AF_INET
+        var found: UnsafeMutablePointer<addrinfo>?
+        guard getaddrinfo(key.host, String(key.port), &hints, &found) == 0, let found else { return nil }
+        defer { freeaddrinfo(found) }
+        return SocketAddress(UnsafeRawPointer(found.pointee.ai_addr).load(as: sockaddr_in.self), host: key.host)
     }
 
     private func remember(_ key: Key, _ address: SocketAddress?, until: Instant) {

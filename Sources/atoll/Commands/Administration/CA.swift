@@ -71,6 +71,7 @@ struct CAIssue: AsyncParsableCommand {
         guard node > 0 else { throw CommandFailure.usage("ca issue", "--node 0", "node ids start at 1") }
         var template = try template(node)
         template?.directory = directory
+        template?.aliases = host
         template?.opensPlainHTTP = plainHTTP
         template?.beginsRegion = newRegion
         if let weight { template?.weight = weight }
