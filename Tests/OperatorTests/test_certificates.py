@@ -129,6 +129,17 @@ def test_renewal_replaces_one_file_and_keeps_the_identity(tmp_path, options, nam
     assert days_left(certificate) == 90
 
 
+@pytest.mark.parametrize(("holder", "name"), [(["--node", 1], "node.pem"), (["--client", "ci"], "client.pem")])
+def test_no_certificate_outlasts_its_authority(tmp_path, holder, name):
+    authority, old, new = tmp_path / "authority", tmp_path / "old", tmp_path / "new"
+    atoll("ca", "init", authority)
+    assert atoll("ca", "issue", authority, old, *holder, "--days", 3650).stderr == ""
+    assert atoll("ca", "renew", authority, authority, "--days", 100).stderr == ""
+    for directory, result in [(old, atoll("ca", "renew", authority, old)), (new, atoll("ca", "issue", authority, new, *holder))]:
+        assert expiry(directory / name) == expiry(authority / "ca.pem")
+        assert f"atoll ca renew {authority} {authority}" in result.stderr
+
+
 def test_a_refused_command_prints_one_line_and_changes_nothing(tmp_path):
     authority, other, directory = tmp_path / "authority", tmp_path / "other", tmp_path / "out"
     atoll("ca", "init", authority)
@@ -166,8 +177,8 @@ def test_expiry_is_reported_until_the_running_node_is_renewed(deploy):
     wait_for(lambda: len(problems(cluster)) == 2)
     assert served(node, PEER_PORT) == served(node, NFS_PORT) == expiry(certificate)
 
-    atoll("ca", "renew", authority, node.directory)
     atoll("ca", "renew", authority, authority)
+    atoll("ca", "renew", authority, node.directory)
     install(trusted, (authority / "ca.pem").read_text())
     assert days_left(trusted) == 3650
     renewed = {"node": expiry(certificate), "ca": expiry(trusted)}

@@ -40,7 +40,6 @@ package struct CertificateRollout {
         let https: CertificateFacts?
     }
 
-    private static let defaultDays = 365
     /// Nodes reread the authorities for their own requests every second.
     private static let settling = Duration.seconds(2)
 
@@ -62,7 +61,7 @@ package struct CertificateRollout {
 
     package func renew(days: Int?) async throws {
         if let days { try Certificates.check(days: days, operation) }
-        try await finish(renewalDays: days ?? Self.defaultDays, "Renewed the certificates of all nodes.")
+        try await finish(renewalDays: days ?? Certificates.defaultDays, "Renewed the certificates of all nodes.")
     }
 
     package func rotate(_ step: Step, days: Int?) async throws {
@@ -85,7 +84,7 @@ package struct CertificateRollout {
                 try change { directory throws(TransportError) in try directory.useKey() }
             }
             try await finish(
-                renewalDays: days ?? Self.defaultDays,
+                renewalDays: days ?? Certificates.defaultDays,
                 "All nodes have certificates from the new key.\nNext: renew those of NFS clients. Then run it with --step remove.")
         case .remove:
             guard !directory.hasNextKey else { throw outOfOrder("the new key is not in use", next: .use) }
@@ -169,6 +168,7 @@ package struct CertificateRollout {
 
     /// Updates every node that answers, and then fails if one has not. Shows the result if there is a `conclusion` or a failure.
     private func finish(renewalDays: Int?, _ conclusion: String?) async throws {
+        if let renewalDays { Certificates.warnIfShortened(days: renewalDays, by: path) }
         let (authority, operation) = (directory.authority, operation)
         let rows = try await forEachNode { client, node in
             do {

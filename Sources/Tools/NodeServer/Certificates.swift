@@ -6,6 +6,8 @@ import Transport
 
 /// Creates the secrets of a cluster on real machines, and issues identities to its nodes and NFS clients.
 package enum Certificates {
+    static let defaultDays = 365
+
     /// Creates the certificate authority, the gossip key and the admin token. Returns the new cluster's id.
     package static func createAuthority(in directory: String) throws -> String {
         guard !ClusterAuthority.exists(in: directory) else {
@@ -35,6 +37,7 @@ package enum Certificates {
             try LocalFiles.makeDirectory(output, mode: 0o700)
             try identity.save(to: output)
             try copySecrets(from: authority, to: output)
+            warnIfShortened(days: days, by: authority)
             return identity.clusterID
         } catch let error as TransportError {
             throw CommandFailure("ca issue", authority, error.description)
@@ -50,6 +53,7 @@ package enum Certificates {
             let identity = try ClusterAuthority.load(from: authority).issue(client: client, validity: .days(days))
             try LocalFiles.makeDirectory(output, mode: 0o700)
             try identity.save(to: output)
+            warnIfShortened(days: days, by: authority)
         } catch let error as TransportError {
             throw CommandFailure("ca issue", authority, error.description)
         }
@@ -62,10 +66,22 @@ package enum Certificates {
         if let days { try check(days: days, "ca renew") }
         do throws(TransportError) {
             let renewed = try ClusterAuthority.load(from: authority).renew(in: directory, days: days)
+            warnIfShortened(days: days ?? defaultDays, by: authority)
             return (renewed.holder, renewed.path, renewed.expires.rfc3339)
         } catch {
             throw CommandFailure("ca renew", error.object, error.cause, hint: error.advice)
         }
+    }
+
+    /// Warns if the CA in `directory` expires more than a day before a certificate of `days` would.
+    static func warnIfShortened(days: Int, by directory: String) {
+        guard let end = (try? ClusterAuthority.load(from: directory))?.expires,
+            end.seconds < Int64(time(nil) + (days - 1) * 86_400)
+        else { return }
+        let path = Terminal.escaped(directory)
+        Terminal.error(
+            "warning: the CA expires at \(end.rfc3339), so its certificates expire then, not in \(days) days; "
+                + "run `atoll ca renew \(path) \(path)`, renew them again, and give the new ca.pem to every client")
     }
 
     static func check(days: Int, _ operation: String) throws {

@@ -1,4 +1,5 @@
 internal import COpenSSL
+internal import Primitives
 
 /// From when until when a certificate is valid, relative to the moment of signing.
 package struct CertificateValidity: Hashable, Sendable {
@@ -108,6 +109,19 @@ struct Certificate: ~Copyable {
     func extend(_ validity: CertificateValidity) throws(TransportError) {
         let serial = try Self.randomSerial()
         guard Self.stamp(handle, serial, validity) else { throw Libcrypto.failure("renew certificate", "X.509") }
+    }
+
+    /// Shortens the validity to that of `issuer`, after which no peer accepts this certificate. It must be signed afterwards.
+    func expire(noLaterThan issuer: borrowing Certificate) throws(TransportError) {
+        guard issuer.expires.seconds >= Int64(time(nil)) else {
+            throw TransportError(
+                .identity, "sign", "a certificate", cause: "the CA's certificate has expired",
+                advice: "renew it first with `atoll ca renew AUTHORITY AUTHORITY`")
+        }
+        guard expires.seconds > issuer.expires.seconds else { return }
+        guard X509_set1_notAfter(handle, X509_get0_notAfter(issuer.handle)) == 1 else {
+            throw Libcrypto.failure("sign certificate", "X.509")
+        }
     }
 
     /// Names the key of `issuer` in place of the one that signed it before. The certificate must be signed again.

@@ -10,6 +10,9 @@ package struct RenewedCertificate: Sendable {
 }
 
 extension ClusterAuthority {
+    /// No certificate that this authority signs is valid for longer.
+    package var expires: WallTime? { try? Certificate(pem: Array(signingPEM.utf8), object: Self.certificateFile).expires }
+
     /// Signs the certificate in `directory` again with a new validity. Its key and names stay, so one file is replaced, atomically.
     /// `directory` holds the certificate of a node or a client, or is the CA's own. `days` defaults to the lifetime of a new certificate.
     package func renew(in directory: String, days: Int?) throws(TransportError) -> RenewedCertificate {
@@ -83,15 +86,13 @@ extension ClusterAuthority {
         let authority = try Certificate(pem: Array(signingPEM.utf8), object: Self.certificateFile)
         let key = try KeyPair(pem: keyPEM.bytes, object: Self.keyFile)
         if !isOwn {
-            guard authority.expires.seconds >= Int64(time(nil)) else {
-                throw failure("the CA's certificate has expired", "renew it first with `atoll ca renew AUTHORITY AUTHORITY`")
-            }
             guard CertificateFacts(pem: pem).map(trust.revokes) == false else {
                 throw failure("the certificate is revoked", "issue a new one with `atoll ca issue`")
             }
             try certificate.nameKey(of: authority)
         }
         try certificate.extend(days.map(CertificateValidity.days) ?? (isOwn ? .authority : .node))
+        if !isOwn { try certificate.expire(noLaterThan: authority) }
         try certificate.sign(issuer: authority, key: key)
         return (String(decoding: try certificate.pem(), as: UTF8.self), certificate.expires)
     }

@@ -81,6 +81,7 @@ package struct ClusterAuthority: Sendable {
         try certificate.add(NID_subject_key_identifier, "hash")
         try certificate.add(NID_authority_key_identifier, "keyid:always", issuer: authority)
         try certificate.add(NID_subject_alt_name, try Self.alternativeNames(uri, hosts, of: name))
+        try certificate.expire(noLaterThan: authority)
         try certificate.sign(issuer: authority, key: authorityKey)
         return (String(decoding: try certificate.pem(), as: UTF8.self), Secret(try key.pem()))
     }
