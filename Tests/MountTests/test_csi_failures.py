@@ -6,6 +6,7 @@ import random
 import signal
 import subprocess
 from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
 
 import grpc
 import pytest
@@ -352,3 +353,24 @@ def test_a_repair_keeps_a_read_only_container_read_only_and_frees_sub_paths(kube
         container.communicate(b"\n")
     assert sorted(files_in(pod.path)) == ["allowed", "sub/file"]
     wait_for(lambda: not is_mounted(sub_path))
+
+
+def test_the_mounter_creates_its_cgroup_again(cluster, balancer, volume):
+    hierarchies = run("sh", "-c", "findmnt --noheadings --output TARGET --types cgroup2 --options rw || :").split()
+    if not hierarchies:
+        pytest.skip("it needs a writable cgroup hierarchy")
+    root = Path(hierarchies[0], volume.name)
+    group = root / "atoll-csi"
+    root.mkdir()
+    try:
+        with Kubelet(cluster, balancer.address, mounter_options=["--keep-mounts", "--cgroups", root]) as kubelet:
+            # As systemd does with an empty one.
+            group.rmdir()
+            kubelet.publish(volume.name)
+            assert set(map(int, (group / "cgroup.procs").read_text().split())) == kubelet.mounter.children() != set()
+            kubelet.unpublish_all()
+    finally:
+        if group.exists():
+            wait_for(lambda: "populated 0" in (group / "cgroup.events").read_text())
+            group.rmdir()
+        root.rmdir()
