@@ -59,7 +59,7 @@ struct Up: AsyncParsableCommand {
         let started = try await StartedCluster.start(request, in: directory, leash: detach ? .none : .hold, stop: stop)
         let took = ContinuousClock.now - began
         if output.json {
-            await Status.show(started.file, directory, await StatusRows.collect(started.file, directory), json: true)
+            await StatusDisplay.show(started.file, directory, await StatusRows.collect(started.file, directory), json: true)
         } else {
             announce(started.file, directory, started: started.children.count, took: took)
         }
