@@ -8,7 +8,10 @@ struct Atoll: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "atoll", abstract: "A geo-distributed storage cluster with network file systems and replicated volumes.",
         discussion: """
-            To begin, start three regions on this machine and store a directory:
+            To compare both kinds of file system on a temporary cluster:
+              atoll demo
+
+            To start three regions on this machine and store a directory:
               atoll up --detach
               atoll volume create models
               atoll volume put models ./weights /v1
@@ -19,7 +22,8 @@ struct Atoll: AsyncParsableCommand {
             """,
         version: BuildVersion.text,
         groupedSubcommands: [
-            CommandGroup(name: "Comparison and simulation", subcommands: [Compare.self, Builtin.self, Simulate.self, ReplayVerb.self]),
+            CommandGroup(
+                name: "Comparison and simulation", subcommands: [Demo.self, Compare.self, Builtin.self, Simulate.self, ReplayVerb.self]),
             CommandGroup(
                 name: "Cluster",
                 subcommands: [Up.self, Down.self, Status.self, DashboardCommand.self, Members.self, Regions.self, Fault.self]),
@@ -48,8 +52,8 @@ private struct CompletedCommands: ParsableCommand {
     static func main() async {
         let invocation = CommandLine.invocation
         CommandLine.verb = invocation.path.joined(separator: " ")
-        if let typo = invocation.typo { die(typo, 2) }
         do {
+            if let typo = invocation.typo { die(typo, 2) }
             var command = try Atoll.parseAsRoot(invocation.words)
             if var verb = command as? any AsyncParsableCommand {
                 try await verb.run()

@@ -3,7 +3,7 @@
 # here fails because a machine is slow: the figures are for reading.
 # BENCH_PARTS (cluster losing compare chunks raft mount nfs simulator) chooses, BENCH_SECONDS bounds the comparison.
 set -eu
-: "${ATOLL:?the program}" "${BENCH_DIR:?a data directory}" "${REPORT:=atoll-report}"
+: "${ATOLL:?the program}" "${BENCH_DIR:=${TMPDIR:-/var/tmp}}" "${REPORT:=atoll-report}"
 : "${BENCH_PARTS:=cluster losing compare chunks raft mount nfs simulator}" "${BENCH_SECONDS:=600}" "${REVISION:=unknown}"
 say() { printf '\n== %s\n' "$*"; }
 now() { date +%s%N; }
@@ -38,8 +38,8 @@ leader_of() {
     done
 }
 
-"$ATOLL" down --data-dir "$BENCH_DIR" >/dev/null 2>&1 || true
-rm -rf "$BENCH_DIR"
+mkdir -p "$BENCH_DIR"
+BENCH_DIR=$(mktemp -d "$BENCH_DIR/atoll-bench-XXXXXX")
 trap stop EXIT
 trap 'exit 130' INT TERM
 export ATOLL_CLUSTER="$BENCH_DIR"

@@ -212,15 +212,14 @@ extension Processes {
             defer { try? FileManager.default.removeItem(at: folder) }
             let tiny = folder.appendingPathComponent("tiny.yaml")
             try Data(Self.workload.utf8).write(to: tiny)
-            let script = URL(fileURLWithPath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
-                .deletingLastPathComponent().appendingPathComponent("deploy/demo.sh").path
+            let checkout = URL(fileURLWithPath: #filePath).deletingLastPathComponent().appendingPathComponent("../..").path
             let process = Process()
-            process.executableURL = URL(fileURLWithPath: "/bin/sh")
-            process.arguments = [script]
+            process.executableURL = URL(fileURLWithPath: "/usr/bin/make")
+            process.arguments = ["--silent", "--directory", checkout, "demo"]
             process.currentDirectoryURL = folder
             process.environment = ProcessInfo.processInfo.environment.merging([
-                "ATOLL": LocalCluster.program, "DEMO_DIR": folder.path + "/cluster", "REPORT": folder.path + "/report", "DEMO_NODES": "1",
-                "DEMO_SECONDS": "20", "DEMO_OPTIONS": "-w \(tiny.path) --fault-seconds 1",
+                "ATOLL_BINARY": LocalCluster.program, "DEMO_DIR": folder.path + "/cluster", "REPORT": folder.path + "/report",
+                "MAKEFLAGS": "", "DEMO_NODES": "1", "DEMO_SECONDS": "20", "DEMO_OPTIONS": "-w \(tiny.path) --fault-seconds 1",
             ]) { $1 }
             let log = folder.appendingPathComponent("log")
             _ = FileManager.default.createFile(atPath: log.path, contents: nil)
@@ -243,7 +242,7 @@ extension Processes {
             #expect(report["verdict"] != nil && ((report["faults"] as? [String: Any])?["records"] as? [Any])?.count == 2, "\(said)")
             #expect(said.contains("on real FUSE mounts") || !LiveMount.obstacle.isEmpty, "\(said)")
             #expect(said.split(separator: "\n").count { $0.hasPrefix("step ") } == 4, "\(said)")
-            #expect(!FileManager.default.fileExists(atPath: folder.path + "/cluster"))
+            #expect(try FileManager.default.contentsOfDirectory(atPath: folder.path + "/cluster").isEmpty)
             #expect(LocalCluster.processes(mentioning: folder.path + "/cluster").isEmpty)
         }
     }

@@ -42,6 +42,9 @@ package final class StopRequest: Sendable {
         return Exit(128 + (numbers[cause] ?? SIGINT))
     }
 
+    /// Nil until a stop is requested.
+    package var cause: String? { shared.state.withLock { $0.cause } }
+
     /// The cause; `cancelled` where the task was cancelled first.
     package func wait() async -> String {
         let id = shared.state.withLock { state in

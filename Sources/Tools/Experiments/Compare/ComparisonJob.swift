@@ -31,11 +31,13 @@ package struct ComparisonJob: Sendable {
     }
 
     /// Ctrl-C cancels the work, which then ends by itself; with the signal's name.
-    static func interruptible<Value: Sendable>(_ note: String, _ body: @escaping @Sendable () async throws -> Value) async
+    static func interruptible<Value: Sendable>(
+        _ note: String, stop: StopRequest? = nil, _ body: @escaping @Sendable () async throws -> Value
+    ) async
         -> (result: Result<Value, any Error>, signal: String?)
     {
         let work = Task { try await body() }
-        let stop = StopRequest()
+        let stop = stop ?? StopRequest()
         let waiting = Task { () -> String? in
             let cause = await stop.wait()
             guard !Task.isCancelled else { return nil }

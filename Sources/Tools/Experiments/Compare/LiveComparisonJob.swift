@@ -10,8 +10,8 @@ import Workloads
 
 /// `atoll compare` on a running cluster: connects, checks the settings, measures, and writes the report.
 package struct LiveComparisonJob: Sendable {
-    private let job: ComparisonJob
-    private let cluster: any ClusterSelection
+    let job: ComparisonJob
+    var cluster: any ClusterSelection
     private let environment: String
     /// The time after which each workload's limits apply.
     private let budget: Duration
@@ -29,6 +29,8 @@ package struct LiveComparisonJob: Sendable {
     package var volume: String?
     /// Whether to keep the temporary file systems.
     package var keep = false
+    /// Set by a caller that already handles signals, so that an earlier one counts.
+    var stop: StopRequest?
 
     package init(_ job: ComparisonJob, cluster: any ClusterSelection, environment: String, budget: Duration) {
         self.job = job
@@ -68,7 +70,7 @@ package struct LiveComparisonJob: Sendable {
         let comparison = LiveComparison(
             cluster: live, local: local, options: options, predicts: predicts, command: command, runs: runs, folder: job.output.folder,
             progress: progress)
-        let (result, signal) = await ComparisonJob.interruptible("clearing faults and deleting the temporary file systems") {
+        let (result, signal) = await ComparisonJob.interruptible("clearing faults and deleting the temporary file systems", stop: stop) {
             try await comparison.run()
         }
         await live.shutdown()

@@ -24,16 +24,21 @@ package struct BenchDirectory: Sendable {
         _ operation: String, in place: String?, needs bytes: UInt64,
         _ body: @Sendable @escaping (BenchDirectory, StopFlag) async throws -> Result
     ) async throws -> Result {
-        try await Interruptible.run(operation) { stop in
-            let directory = try BenchDirectory(place: place, operation: operation)
-            defer { try? FileManager.default.removeItem(atPath: directory.path) }
-            var status = statvfs()
-            if statvfs(directory.path, &status) == 0, UInt64(status.f_bavail) * UInt64(status.f_frsize) < bytes {
-                throw CommandFailure(
-                    operation, directory.path, "it needs \(Show.bytes(bytes)) of free space",
-                    hint: "free some space, or pass a directory on another disk with --scratch")
-            }
-            return try await telling(operation) { try await body(directory, stop) }
+        try await Interruptible.run(operation) { stop in try await with(operation, in: place, needs: bytes) { try await body($0, stop) } }
+    }
+
+    /// As `run`, for a caller that handles signals itself.
+    static func with<Result>(_ operation: String, in place: String?, needs bytes: UInt64, _ body: (BenchDirectory) async throws -> Result)
+        async throws -> Result
+    {
+        let directory = try BenchDirectory(place: place, operation: operation)
+        defer { try? FileManager.default.removeItem(atPath: directory.path) }
+        var status = statvfs()
+        if statvfs(directory.path, &status) == 0, UInt64(status.f_bavail) * UInt64(status.f_frsize) < bytes {
+            throw CommandFailure(
+                operation, directory.path, "it needs \(Show.bytes(bytes)) of free space",
+                hint: "free some space, or pass a directory on another disk with --scratch")
         }
+        return try await telling(operation) { try await body(directory) }
     }
 }

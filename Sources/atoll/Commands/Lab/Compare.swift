@@ -140,11 +140,18 @@ struct Compare: AsyncParsableCommand {
     }
 
     func run() async throws {
+        if simulated { try await planning.applied(to: job).run() } else { try await liveJob.run() }
+    }
+
+    private var job: ComparisonJob {
         var job = ComparisonJob(
             workloads: workloads, output: ComparisonOutput(folder: report, printsJSON: output.json, verbose: verbose), input: input,
             primary: primary, map: map, faults: noFaults ? nil : FaultOptions(duration: .seconds(faultSeconds ?? 10)))
         job.usesModelledClient = modelledClient
-        if simulated { return try await planning.applied(to: job).run() }
+        return job
+    }
+
+    var liveJob: LiveComparisonJob {
         var live = LiveComparisonJob(job, cluster: cluster, environment: scope.name, budget: .seconds(seconds))
         live.command = command
         live.runs = runs ?? live.runs
@@ -153,6 +160,6 @@ struct Compare: AsyncParsableCommand {
         live.nfs = nfs
         live.volume = volume
         live.keep = keep
-        try await live.run()
+        return live
     }
 }

@@ -1,0 +1,37 @@
+import ArgumentParser
+import Experiments
+import Reports
+
+/// `atoll demo`: `atoll compare` on a cluster of its own.
+struct Demo: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "demo", abstract: "Compare both kinds of file system on a temporary cluster of three regions.",
+        discussion: """
+            Runs three workloads from every region and injects two faults, which takes about 3 minutes. Only the report stays.
+
+            Examples:
+              atoll demo
+              atoll demo --input ./project -- --workload small-files --no-faults
+            """)
+
+    @Option(help: "Directory of input files (default: this machine's system directories).") var input: String?
+    @Option(help: "Directory for report.html, report.md and report.json.") var report = ReportFolder.defaultPath
+    @Option(help: "Directory in which to create the cluster's own (default: TMPDIR, else /var/tmp).") var scratch: String?
+    @Option(help: "Nodes per region, 1 to 9.") var nodesPerRegion = 3
+    @Option(help: "Time after which each workload's limits apply, 10 to 86400 s.") var seconds = 600
+    @Argument(parsing: .postTerminator, help: "Options of `atoll compare`, after --.") var compareOptions: [String] = []
+
+    func run() async throws {
+        guard (1...9).contains(nodesPerRegion) else { throw ValidationError("--nodes-per-region takes 1 to 9") }
+        var compare = try Compare.parse(["--report=\(report)", "--seconds=\(seconds)"] + compareOptions)
+        let (cluster, scope) = (compare.cluster, compare.scope)
+        let others: [String?] = [cluster.dataDirectory, cluster.endpoint, cluster.tokenFile, cluster.caFile, scope.env, scope.workspace]
+        guard others.allSatisfy({ $0 == nil }), compare.map == nil, !compare.simulated, !compare.keep else {
+            throw ValidationError("the demo uses its own temporary cluster and map; to choose, keep or simulate one, use `atoll compare`")
+        }
+        if compare.workload.isEmpty, compare.trace == nil, compare.command.isEmpty { compare.workload = DemoJob.workloads }
+        (compare.input, compare.faultSeconds) = (compare.input ?? input, compare.faultSeconds ?? 5)
+        (compare.scope.env, compare.scope.workspace) = ("main", "default")
+        try await DemoJob.run(compare.liveJob, nodesPerRegion: nodesPerRegion, scratch: scratch)
+    }
+}
