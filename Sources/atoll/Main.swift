@@ -2,6 +2,7 @@ import ArgumentParser
 import Console
 import FileAPI
 import Foundation
+import MountHost
 
 /// The command line of Atoll: one binary, a type per verb.
 struct Atoll: AsyncParsableCommand {
@@ -53,6 +54,10 @@ private struct CompletedCommands: ParsableCommand {
         let invocation = CommandLine.invocation
         CommandLine.verb = invocation.path.joined(separator: " ")
         do {
+            if let call = try HelperCall(CommandLine.arguments) {
+                try await call.run(validate: MountVerb.refusal)
+                Exit.now(0)
+            }
             if let typo = invocation.typo { die(typo, 2) }
             var command = try Atoll.parseAsRoot(invocation.words)
             if var verb = command as? any AsyncParsableCommand {

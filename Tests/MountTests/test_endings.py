@@ -330,7 +330,7 @@ def test_a_damaged_journal_is_reported_and_kept(cluster, volume, faults, records
     (journal,) = (records / "journals").iterdir()
     os.truncate(journal / name, size)
     result = cluster.cli("unmount", point, check=False)
-    assert result.returncode == 1 and "repeat this command" not in result.stderr
+    assert result.returncode == 1 and "to recover the staged changes" not in result.stderr
     assert journal.name in "".join(cluster.cli("doctor", check=False).stdout.split())
     assert (journal / "spool").exists()
     shutil.rmtree(records)

@@ -65,7 +65,9 @@ static inline uint32_t atoll_fuse_major(uint64_t device) { return major(device);
 static inline uint32_t atoll_fuse_minor(uint64_t device) { return minor(device); }
 
 // Takes a mount away: at once though it is in use, or not at all where it is.
-static inline int atoll_fuse_unmount(const char *path, int lazily) { return umount2(path, lazily ? MNT_DETACH : 0); }
+static inline int atoll_fuse_unmount(const char *path, int lazily, int force) {
+    return umount2(path, (lazily ? MNT_DETACH : 0) | (force ? MNT_FORCE : 0));
+}
 
 // Names the calling thread (PR_SET_NAME).
 static inline void atoll_name_thread(const char *name) { syscall(SYS_prctl, 15, name, 0, 0, 0); }

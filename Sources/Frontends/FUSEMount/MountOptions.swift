@@ -10,6 +10,8 @@ package struct MountOptions: Sendable {
     package var region = ""
     package var home: String?
     package var readOnly = false
+    /// Further options for libfuse, such as `noexec`.
+    package var fuseOptions: [String] = []
     /// The mount moves between versions while programs use it.
     package var follows = false
     /// Read-only volumes: the disk cache keeps whole files, and the kernel reads them directly.

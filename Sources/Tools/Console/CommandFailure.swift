@@ -13,13 +13,17 @@ package struct CommandFailure: Error, CustomStringConvertible {
     package var exitCode: Int32 = 1
     /// The API's code, if a node reported the failure.
     package var code: FileFailure.Code?
+    /// Whether the cluster was unreachable, so that a later attempt may succeed.
+    package var isTemporary = false
 
-    package init(_ operation: String, _ object: String, _ cause: String, hint: String = "", exitCode: Int32 = 1) {
+    package init(_ operation: String, _ object: String, _ cause: String, hint: String = "", exitCode: Int32 = 1, isTemporary: Bool = false)
+    {
         self.operation = operation
         self.object = object
         self.cause = cause
         self.hint = hint
         self.exitCode = exitCode
+        self.isTemporary = isTemporary
     }
 
     package init(_ failure: FileFailure, _ operation: String? = nil) {
@@ -28,6 +32,7 @@ package struct CommandFailure: Error, CustomStringConvertible {
         let object = repeatsNoun ? String(failure.object.dropFirst(4)) : failure.object
         self.init(operation ?? failure.operation, object, failure.cause, hint: failure.hint)
         code = failure.code
+        isTemporary = failure.code == .unavailable || failure.code == .timedOut
         speakOfTheCommandLine()
         switch failure.code {
         case .exists, .invalid, .nameTooLong, .outOfRange: exitCode = 2

@@ -42,8 +42,8 @@ package struct MountPoint: Sendable {
         package var isOurs: Bool { type == MountPoint.type }
     }
 
-    /// What is mounted there, the last where there are several (proc(5), mountinfo).
-    package var mounted: Mounted? { Self.table().flatMap { mounts(in: $0).last } }
+    /// What is mounted there, the last where there are several (proc(5), mountinfo). An automounter's trigger does not count.
+    package var mounted: Mounted? { Self.table().flatMap { mounts(in: $0).last { $0.type != "autofs" } } }
 
     /// The number of mounts that are stacked there.
     package var mountCount: Int { Self.table().map { mounts(in: $0).count } ?? 0 }
@@ -111,10 +111,10 @@ package struct MountPoint: Sendable {
     }
 
     /// Takes the mount away; false with errno set where it can not be.
-    package func unmount(lazily: Bool) -> Bool {
+    package func unmount(lazily: Bool, force: Bool = false) -> Bool {
         // A user may in a namespace of its own.
-        if atoll_fuse_unmount(path, lazily ? 1 : 0) == 0 { return true }
-        guard geteuid() != 0, errno == EPERM else { return false }
+        if atoll_fuse_unmount(path, lazily ? 1 : 0, force ? 1 : 0) == 0 { return true }
+        guard geteuid() != 0, !force, errno == EPERM else { return false }
         guard let status = Self.run(["fusermount3", lazily ? "-uz" : "-u", path]) else { return false }
         if status != 0 { errno = mounted?.user == geteuid() ? EBUSY : EPERM }
         return status == 0
@@ -203,8 +203,10 @@ package struct MountPoint: Sendable {
 
     /// What to do where a mount is refused.
     static var hint: String {
-        geteuid() == 0
-            ? "in a container, give it the device /dev/fuse and CAP_SYS_ADMIN" : "choose a directory that you own, or run it as root (sudo)"
+        guard geteuid() != 0 else { return "in a container, give it the device /dev/fuse and CAP_SYS_ADMIN" }
+        guard LocalFiles.exists("/etc/apparmor.d/fusermount3") else { return "choose a directory that you own, or run it as root (sudo)" }
+        return "AppArmor limits where users can mount: choose a directory that you own in your home directory, /mnt, /media or /tmp, "
+            + "allow this one in /etc/apparmor.d/local/fusermount3, or run it as root (sudo)"
     }
 
     private static func isInstalled(_ program: String) -> Bool {

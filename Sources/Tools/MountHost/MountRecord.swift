@@ -84,12 +84,14 @@ package struct MountRecord: Codable, Sendable {
     /// The variable that moves the records, so that they can outlast a container.
     package static let folderVariable = "ATOLL_MOUNT_RECORDS"
 
-    static var machine: String {
-        if let chosen = ProcessInfo.processInfo.environment[folderVariable], chosen.hasPrefix("/") { return chosen }
-        if geteuid() == 0 { return "/run/atoll/mounts" }
+    static var machine: String { machine(of: geteuid(), environment: ProcessInfo.processInfo.environment) }
+
+    static func machine(of user: uid_t, environment: [String: String]) -> String {
+        if let chosen = environment[folderVariable], chosen.hasPrefix("/") { return chosen }
+        if user == 0 { return "/run/atoll/mounts" }
         // "All paths … must be absolute", and others are as none (XDG Base Directory Specification); so is an empty one.
-        if let own = ProcessInfo.processInfo.environment["XDG_RUNTIME_DIR"], own.hasPrefix("/") { return own + "/atoll/mounts" }
-        return "/tmp/atoll-\(geteuid())/mounts"
+        if let own = environment["XDG_RUNTIME_DIR"], own.hasPrefix("/") { return own + "/atoll/mounts" }
+        return "/tmp/atoll-\(user)/mounts"
     }
 
     static var runFolders: [String] {

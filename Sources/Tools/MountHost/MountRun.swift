@@ -29,6 +29,14 @@ package struct MountRun: Sendable {
     }
 
     package func run() async throws {
+        do { try await serve() } catch var failure as CommandFailure where failure.isTemporary && settings.isFromHelper {
+            failure.exitCode = MountHelper.temporaryFailureCode
+            throw failure
+        }
+    }
+
+    private func serve() async throws {
+        OpenFileLimit.raise()
         if settings.endWithInput { endWithInput() }
         let files = FilesystemVerb(kind: settings.kind, verb: "mount", target: settings.target, requireLocal: settings.requireLocal)
         try await Connection.run(settings.target.cluster, .region(settings.target.region), "mount") { connection in
@@ -94,7 +102,7 @@ package struct MountRun: Sendable {
         options.localLocks = settings.localLocks
         options.refusesLocks = settings.refuseLocks
         (options.group, options.follows, options.usesPassthrough) = (settings.group, settings.follows, settings.usesPassthrough)
-        options.allowsOthers = geteuid() == 0
+        (options.allowsOthers, options.fuseOptions) = (geteuid() == 0, settings.fuseOptions)
         if let seconds = settings.attributeCache { options.attributeSeconds = seconds }
         options.cachesUntilReload = settings.attributeCache == nil
         if let path = settings.subPath {
@@ -152,6 +160,7 @@ package struct MountRun: Sendable {
             if let obstacle = await files.passthroughObstacle() {
                 Terminal.error("warning: passthrough is off: \(Terminal.escaped(obstacle))")
             }
+            if settings.isFromHelper { MountHelper.didMount(isWritable: !options.readOnly) }
             try record.write()
             inherited?.removeRecords()
         } catch {
@@ -275,7 +284,7 @@ package struct MountRun: Sendable {
     private func unmountOnSignals(_ mount: FUSESession, _ end: MountEnd, on queue: DispatchQueue) {
         Signals.watch([SIGINT, SIGTERM, SIGHUP]) { _ in
             queue.async {
-                if !mount.hasEnded { _ = point.unmount(lazily: true) }
+                if !mount.hasEnded, point.mounted?.isOurs == true { _ = point.unmount(lazily: true) }
                 end.leave()
             }
         }

@@ -41,6 +41,8 @@ package struct MountSettings: Sendable {
     package var record: String?
     /// Whether to unmount without a commit when standard input closes.
     package var endWithInput = false
+    /// See `MountOptions.fuseOptions`. Only `MountHelper` gives any.
+    package var fuseOptions: [String] = []
 
     package init(kind: FilesystemKind, name: String, target: ClientTarget, cache: MountCache, timeoutPolicy: SessionEndpoint.TimeoutPolicy)
     {
@@ -51,6 +53,7 @@ package struct MountSettings: Sendable {
         self.timeoutPolicy = timeoutPolicy
     }
 
+    var isFromHelper: Bool { !fuseOptions.isEmpty }
     var source: String { "\(kind.word)/\(name)" }
 
     func version() throws -> VersionReference? { try at.map { try VersionText.reference($0, "mount") } }

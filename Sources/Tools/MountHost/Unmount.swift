@@ -4,12 +4,8 @@ import LocalCluster
 
 /// Unmounts a file system and waits until the mount process has committed its staged changes.
 package enum Unmount {
-    private static let bound = Duration.seconds(90)
-    /// How long the kernel may take to tell the mount's process that it is over. It does not where another mount namespace
-    /// (a container, a service) has a copy of the mount: the process is told then.
-    private static let notice = Duration.seconds(2)
-
-    package static let recoveryHint = "repeat this command or remount it at the same mount point to recover the staged changes"
+    package static let recoveryHint =
+        "as the user who mounted it, run `atoll unmount` or remount it at the same mount point to recover the staged changes"
 
     /// `lazy` detaches the mount even if files are open.
     package static func run(_ point: MountPoint, lazy: Bool) async throws {
@@ -30,13 +26,11 @@ package enum Unmount {
             throw CommandFailure(
                 "unmount", point.path, "\(there.source) (\(there.type)) is mounted there and is not an Atoll mount", hint: "use umount")
         }
-        let isStale = point.isStale
-        guard point.unmount(lazily: lazy || isStale) else {
-            let isBusy = errno == EBUSY
-            throw CommandFailure(
-                "unmount", point.path, isBusy ? "it is busy: a program has a file or its working directory there" : MountPoint.words,
-                hint: isBusy ? "stop it (`fuser -vm \(point.path)` shows it), or use --lazy" : "run it as the user who mounted it")
+        if record == nil || record?.process.state == .gone, let process = MountProcess.serving(there) {
+            return try await unmount(point, of: process, lazy: lazy)
         }
+        let isStale = point.isStale
+        try detach(point, lazily: lazy || isStale)
         if isStale { Terminal.error("removed a stale mount of \(there.source) at \(point.path): its process had exited") }
         guard let record else {
             if Leftover.exists(at: point) { return try await publishLeftovers(at: point, record: nil) }
@@ -48,6 +42,49 @@ package enum Unmount {
         try await finish(point, record, lazy: lazy)
     }
 
+    /// As umount(8) expects it: removing a bind mount, or the copy in another mount namespace, leaves the file system running.
+    static func runAsHelper(_ point: MountPoint, lazy: Bool, force: Bool) async throws {
+        guard let there = point.mounted, there.isOurs else { return try await run(point, lazy: lazy) }
+        if let process = MountProcess.serving(there) { return try await unmount(point, of: process, lazy: lazy, force: force) }
+        KilledMount.release(MountRecord.read(point))
+        if MountRecord.read(point)?.process.state == .gone { return try await run(point, lazy: lazy) }
+        try detach(point, lazily: lazy, force: force)
+        guard !there.isReadOnly, MountPoint.path(ofDevice: there.device) == nil else { return }
+        throw CommandFailure(
+            "unmount", point.path, "unmounted, but its changes may be uncommitted: no `atoll mount` process was found for it",
+            hint: "if that process has exited, run `atoll unmount` as its user to recover them")
+    }
+
+    private static func unmount(_ point: MountPoint, of process: MountProcess, lazy: Bool, force: Bool = false) async throws {
+        let log = FileHandle(forReadingAtPath: process.base + ".log")
+        defer { repeatWriteWarning(from: log) }
+        try detach(point, lazily: lazy, force: force)
+        // A forced unmount aborts the connection, which ends the file system at every path.
+        guard force || !process.isMounted else { return }
+        let origin = MountPoint(canonical: process.record.mountPoint)
+        if process.base == MountRecord.base(origin) { return try await finish(origin, process.record, lazy: lazy) }
+        // The record and the journal may be another user's, so they are only read.
+        guard try await process.waitForExit(lazy: lazy), let left = process.latestRecord else { return }
+        throw uncommitted(left, left.failure ?? "the mount process was killed")
+    }
+
+    private static func detach(_ point: MountPoint, lazily: Bool, force: Bool = false) throws {
+        guard point.unmount(lazily: lazily, force: force) else {
+            let isBusy = errno == EBUSY
+            throw CommandFailure(
+                "unmount", point.path, isBusy ? "it is busy: a program has a file or its working directory there" : MountPoint.words,
+                hint: isBusy ? "stop it (`fuser -vm \(point.path)` shows it), or use --lazy" : "run it as the user who mounted it")
+        }
+    }
+
+    private static func uncommitted(_ record: MountRecord, _ cause: String) -> CommandFailure {
+        CommandFailure(
+            "unmount", record.mountPoint, "unmounted, but some changes were not committed: \(cause)",
+            hint: record.source.hasPrefix("volume/")
+                ? (record.isFinal == true ? "they cannot be recovered" : recoveryHint)
+                : "repeat the latest writes; a network file system does not stage changes")
+    }
+
     private static func repeatWriteWarning(from log: FileHandle?) {
         guard let log, let end = try? log.seekToEnd() else { return }
         try? log.seek(toOffset: end - min(end, 64 << 10))
@@ -55,51 +92,17 @@ package enum Unmount {
         if let line = lines.last(where: { $0.hasPrefix(MountRun.writeWarning) }) { Terminal.error(String(line)) }
     }
 
-    /// What is waited for, and what becomes of it for whoever does not want to.
-    private static func patience(_ record: MountRecord, said log: String?) -> String {
-        let waits = log?.split(separator: "\n").last { $0.hasPrefix("waits: ") }
-        let loss = record.source.hasPrefix("volume/") ? "what was synced stays in its journal" : "the latest writes are lost"
-        return
-            "the mount process (\(record.owner.pid)) flushes writes to \(record.source) for \(Int(MountRun.lastCommit.components.seconds)) s"
-            + " at most\(waits.map { "; it \($0)" } ?? ""); `kill -9 \(record.owner.pid)` aborts the flush: \(loss)"
-    }
-
     private static func finish(_ point: MountPoint, _ record: MountRecord, lazy: Bool) async throws {
         if let warning = record.warning { Terminal.error(warning) }
         // An earlier `atoll unmount` has reported the failure, so this one tries the commit again.
         let isRetry = record.failure != nil && record.wasReported == true && record.source.hasPrefix("volume/")
-        if await !record.process.waitUntilGone(Self.notice) {
-            if lazy {
-                return Terminal.error("the mount process (\(record.owner.pid)) will commit and exit when the last open file is closed")
-            }
-            record.process.signal(SIGTERM)
-        }
-        let end = ContinuousClock.now + Self.bound
-        var (isTold, wasStopped) = (false, false)
-        while await !record.process.waitUntilGone(.milliseconds(500)) {
-            guard .now < end else {
-                throw CommandFailure(
-                    "unmount", point.path, "the mount process (\(record.owner.pid)) did not exit within 90 s", hint: "see `atoll status`")
-            }
-            if KilledMount.release(record) { continue }
-            if record.process.state == .paused, !exchange(&wasStopped, with: true) {
-                Terminal.error("the mount process (\(record.owner.pid)) is stopped; `kill -CONT \(record.owner.pid)` lets it finish")
-            }
-            // One that has nothing left to write only takes its leave.
-            guard !isTold, MountRecord.read(point)?.state == "finishing" else { continue }
-            Terminal.error(Self.patience(record, said: try? LocalFiles.text(MountRecord.base(point) + ".log")))
-            isTold = true
-        }
+        guard try await MountProcess(record: record, base: MountRecord.base(point)).waitForExit(lazy: lazy) else { return }
         guard let left = MountRecord.read(point) else { return try await publishLeftovers(at: point, record: nil) }
         if let failure = left.failure, !isRetry {
             var reported = left
             reported.wasReported = true
             try? reported.write(point)
-            throw CommandFailure(
-                "unmount", point.path, "unmounted, but some changes were not committed: \(failure)",
-                hint: record.source.hasPrefix("volume/")
-                    ? (left.isFinal == true ? "they cannot be recovered" : recoveryHint)
-                    : "repeat the latest writes; a network file system does not stage changes")
+            throw uncommitted(left, failure)
         }
         try await publishLeftovers(at: point, record: left)
     }

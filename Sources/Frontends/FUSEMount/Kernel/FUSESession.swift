@@ -50,6 +50,7 @@ package final class FUSESession: @unchecked Sendable {
         var words = "fsname=\(options.source),subtype=atoll,default_permissions"
         if options.allowsOthers { words += ",allow_other" }
         if options.readOnly { words += ",ro" }
+        for option in options.fuseOptions { words += "," + option.map { ",\\".contains($0) ? "\\\($0)" : "\($0)" }.joined() }
         var arguments: [UnsafeMutablePointer<CChar>?] = ["atoll", "-o", words].map { (word: String) in strdup(word) }
         defer { for argument in arguments { free(argument) } }
         let count = Int32(arguments.count)

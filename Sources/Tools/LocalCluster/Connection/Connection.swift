@@ -77,12 +77,11 @@ package struct Connection: Sendable {
         guard let paused = candidates.first(where: { directory.state(of: $0) == .paused }) else {
             return CommandFailure(
                 operation, "", "no node of \(place) is running",
-                hint: "see `atoll status`; `\(directory.upCommand)` starts the stopped nodes"
-            )
+                hint: "see `atoll status`; `\(directory.upCommand)` starts the stopped nodes", isTemporary: true)
         }
         return CommandFailure(
             operation, "", "no node of \(place) is available: \(paused.name) is paused",
-            hint: "`atoll fault resume \(paused.name)` resumes it")
+            hint: "`atoll fault resume \(paused.name)` resumes it", isTemporary: true)
     }
 
     /// A client whose waits are told on standard error.

@@ -5,7 +5,9 @@ import Foundation
 package enum DetachedProcess {
     /// `input` is opened without blocking: a pipe that nobody holds any more reads as ended. Output and errors go behind
     /// what `log` has. Throws with the words of errno.
-    package static func spawn(_ words: [String], input: String = "/dev/null", log: String) throws(SpawnFailure) -> Int32 {
+    package static func spawn(_ words: [String], input: String = "/dev/null", log: String, startsSession: Bool = true) throws(SpawnFailure)
+        -> Int32
+    {
         let program = Executable.path
         var actions = posix_spawn_file_actions_t()
         posix_spawn_file_actions_init(&actions)
@@ -20,7 +22,7 @@ package enum DetachedProcess {
         sigemptyset(&none)
         posix_spawnattr_setsigmask(&attributes, &none)
         // POSIX_SPAWN_SETSID (glibc 2.26) and the signal mask.
-        posix_spawnattr_setflags(&attributes, Int16(0x80 | POSIX_SPAWN_SETSIGMASK))
+        posix_spawnattr_setflags(&attributes, Int16((startsSession ? 0x80 : 0) | POSIX_SPAWN_SETSIGMASK))
 
         var pid: pid_t = 0
         var arguments = ([program] + words).map { strdup($0) } + [nil]

@@ -26,7 +26,8 @@ extension MountRun {
         {
             throw CommandFailure(
                 "mount", point.path, "the previous mount here (process \(ending.owner.pid)) is still committing its changes",
-                hint: "wait for it with `atoll unmount \(point.path)`, or use another mount point to start without them")
+                hint: "wait for it with `atoll unmount \(point.path)`, or use another mount point to start without them",
+                isTemporary: true)
         }
         warnAboutFailure()
         guard found.id.kind == .volume else {
@@ -94,7 +95,7 @@ extension MountRun {
                 throw CommandFailure(
                     "mount", point.path,
                     "the previous mount here may have left staged changes, which cannot be recovered now: \(error.cause)",
-                    hint: "try again, or use another mount point to start without them")
+                    hint: "try again, or use another mount point to start without them", isTemporary: CommandFailure(error).isTemporary)
             }
             Terminal.error("warning: cannot recover the changes in \(Terminal.escaped(journal.path)): \(Terminal.escaped(error.cause))")
             return nil

@@ -11,7 +11,8 @@ struct MountVerb: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "mount", abstract: "Mount a file system on a directory.",
         discussion: """
-            The mount runs in the background until `atoll unmount`.
+            The mount runs in the background until `atoll unmount`. In /etc/fstab, use the type fuse.atoll, and these options without \
+            their dashes.
 
             A volume mount shows a snapshot taken at mount time, plus its own writes. Writes are staged, then committed every few \
             seconds, on `sync MOUNTPOINT` and on unmount. No commit changes what the mount sees: run `atoll volume reload` to see other \
@@ -66,6 +67,7 @@ struct MountVerb: AsyncParsableCommand {
     var foreground = false
     @Flag(help: "With --foreground: unmount immediately, without committing, when standard input closes.")
     var endWithInput = false
+    @Option(help: .private) var fuseOption: [String] = []
     @Argument(
         help: ArgumentHelp("File system to mount: volume/NAME[@VERSION] or nfs/NAME. An id can replace the name.", valueName: "source"))
     var source: String
@@ -138,6 +140,12 @@ struct MountVerb: AsyncParsableCommand {
         try await MountDaemon(point).start(arguments: CommandLine.arguments)
     }
 
+    /// The parser's message if it refuses these arguments.
+    static func refusal(of arguments: [String]) -> String? {
+        do { _ = try parse(arguments) } catch { return message(for: error) }
+        return nil
+    }
+
     func settings() throws -> MountSettings {
         let (kind, name, at, follow) = try parts()
         let target = ClientTarget(cluster: cluster, environment: scope.name, region: region, limit: nil)
@@ -149,7 +157,7 @@ struct MountVerb: AsyncParsableCommand {
         (settings.commitEvery, settings.attributeCache) = (commitEvery, attributeCache)
         (settings.localLocks, settings.refuseLocks) = (locks.localLocks, locks.refuseLocks)
         (settings.accessLog, settings.record, settings.clientName) = (accessLog, record, clientName)
-        (settings.requireLocal, settings.endWithInput) = (distance.requireLocal, endWithInput)
+        (settings.requireLocal, settings.endWithInput, settings.fuseOptions) = (distance.requireLocal, endWithInput, fuseOption)
         return settings
     }
 
