@@ -58,16 +58,6 @@ def test_a_node_raises_its_soft_limit_of_open_files(deploy):
         cluster.cli("volume", "create", "data", "--timeout", 30)
 
 
-def test_a_node_accepts_connections_again_after_it_has_reached_its_hard_limit(deploy):
-    cluster = deploy().start()
-    node = cluster.nodes[0]
-    cluster.cli("volume", "create", "before")
-    resource.prlimit(node.process.pid, resource.RLIMIT_NOFILE, (256, 256))
-    with contextlib.suppress(ConnectionError), idle_connections(node, 300):
-        wait_for(lambda: len(os.listdir(f"/proc/{node.process.pid}/fd")) >= 256, timeout=20)
-    cluster.cli("volume", "create", "after", "--timeout", 30)
-
-
 @needs_root
 @pytest.mark.parametrize(
     "hosts",

@@ -5,7 +5,6 @@ import NIOCore
 import NIOPosix
 package import NodeAPI
 import Primitives
-internal import Transport
 
 /// The NFS server of a node: versions 4.1 and 4.0 on one TCP port. `start` returns when the port is bound.
 package final class NFSServer: Sendable {
@@ -49,7 +48,6 @@ package final class NFSServer: Sendable {
         do {
             let listener = try await ServerBootstrap(group: place)
                 .serverChannelOption(.backlog, value: 256)
-                .serverChannelInitializer { $0.backOffAfterAcceptErrors() }
                 .serverChannelOption(.socketOption(.so_reuseaddr), value: 1)
                 .childChannelOption(.autoRead, value: false)
                 .childChannelOption(.allowRemoteHalfClosure, value: true)

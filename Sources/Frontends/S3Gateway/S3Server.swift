@@ -45,10 +45,7 @@ package final class S3Server: Sendable {
             eventLoopGroup: MultiThreadedEventLoopGroup.singleton, logger: quiet,
             responder: { (request, writer: consuming ResponseWriter, channel) in try await responder.respond(to: request, writer, channel)
             },
-            onServerRunning: { channel in
-                try? await channel.backOffAfterAcceptErrors().get()
-                announce.yield(channel.localAddress?.port ?? 0)
-            })
+            onServerRunning: { announce.yield($0.localAddress?.port ?? 0) })
         let group = ServiceGroup(configuration: .init(services: [server], gracefulShutdownSignals: [], logger: quiet))
         let running = Task {
             defer { announce.finish() }

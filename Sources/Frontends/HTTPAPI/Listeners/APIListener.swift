@@ -37,10 +37,7 @@ struct APIListener: Sendable {
                 responder: { (request, writer: consuming ResponseWriter, channel) in
                     try await listener.respond(to: request, writer, channel)
                 },
-                onServerRunning: { channel in
-                    try? await channel.backOffAfterAcceptErrors().get()
-                    announce.yield(channel.localAddress?.port ?? 0)
-                })
+                onServerRunning: { announce.yield($0.localAddress?.port ?? 0) })
         } catch { throw FileFailure(.ioError, operation: "listen", object: address.description, cause: "\(error)") }
         let group = ServiceGroup(configuration: .init(services: [service], gracefulShutdownSignals: [], logger: quiet))
         let running = Task {
