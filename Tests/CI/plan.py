@@ -88,7 +88,7 @@ def stages(bundle: Path, program: Path, scratch: Path) -> list[list[Queue]]:
     computing.append(swift(bundle, "cores", ".", [PROCESSES, SOCKETS, THREADS, TIDY, *COMPUTING_JOBS.values()]))
     computing.append(swift(bundle, "tidy", TIDY, []))
 
-    long_only = ["test-client", "test-upgrade", "hashes", "soak-mount", "test-old-kernel"] if IS_LONG else []
+    long_only = ["test-client", "test-upgrade", "hashes", "soak-mount"] if IS_LONG else []
     if IS_LONG:
         # With its 200 rounds it is the longest job.
         waiting.sort(key=lambda job: job.name != "kills")
@@ -99,6 +99,13 @@ def stages(bundle: Path, program: Path, scratch: Path) -> list[list[Queue]]:
             print("Skipping test-containers: it needs micromamba to install helm and docker-compose.")
         else:
             long_only += ["test-dist", "test-containers"]
+        if not shutil.which("linux.uml"):
+            print("Skipping test-old-kernel and test-systemd: they need the package user-mode-linux.")
+        elif os.geteuid() != 0:
+            long_only.append("test-old-kernel")
+            print("Skipping test-systemd: it needs root.")
+        else:
+            long_only += ["test-old-kernel", "test-systemd"]
         # The script prints its reason for skipping.
         if subprocess.call([Path(__file__).resolve().parents[1] / "Kubernetes/cluster/supported.sh"]) == 0:
             long_only.append("test-kubernetes")
