@@ -21,6 +21,7 @@ package enum DemoJob {
         if let input = comparison.job.input, FileStatus(input)?.isDirectory != true {
             throw CommandFailure("demo", "--input \(input)", "no such directory")
         }
+        try makeReportDirectory(comparison.job.output.folder, for: "demo")
         let stop = StopRequest()
         try await BenchDirectory.with("demo", in: scratch, needs: freeBytesMin) { place in
             let directory = ClusterDirectory(place.path + "/cluster", isCreating: true)

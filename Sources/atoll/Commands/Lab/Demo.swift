@@ -7,7 +7,7 @@ struct Demo: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "demo", abstract: "Compare both kinds of file system on a temporary cluster of three regions.",
         discussion: """
-            Runs three workloads from every region and injects two faults, which takes about 3 minutes. Only the report stays.
+            Runs three workloads from every region and injects two faults, which takes about 3 minutes. It then removes the cluster.
 
             Examples:
               atoll demo
