@@ -9,7 +9,8 @@ import subprocess
 
 import pytest
 
-from mounts import LOCAL, MANUAL, MIB, run
+from clusters import wait_for
+from mounts import LOCAL, LOCAL_NODE, MANUAL, MIB, run
 
 pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="a mount namespace needs root")
 
@@ -124,6 +125,30 @@ def test_umount_reports_a_failed_commit(cluster, machine, volume, unmount):
     machine.sh(machine.mount(volume, "commit-every=0") + "; echo a >point/file; sync point/file")
     cluster.cli("volume", "delete", volume.name, "--yes")
     assert "not committed" in machine.sh(f"{unmount} point", status=32)
+
+
+def test_umount_does_not_wait_for_a_dead_node_without_changes(machine, filesystem, faults):
+    machine.sh(machine.mount(filesystem, "ro", "attribute-cache=0"))
+    faults.kill_node()
+    machine.sh('timeout 60 umount "$PWD/point"')
+    machine.sh("findmnt point", status=1)
+
+
+def test_of_two_mounts_that_have_waited_only_one_succeeds(cluster, nodes, machine, volume, faults):
+    options = f"endpoint={nodes[LOCAL_NODE].address},token-file={cluster.directory}/admin-token,retry=2"
+    faults.kill_node()
+    command = f"mount -t fuse.atoll -o {options} volume/{volume.name} point"
+    with machine.start(command) as first, machine.start(command) as second:
+        wait_for(lambda: "retrying" in machine.sh("cat /run/atoll/mounts/*.log || :"))
+        faults.clear()
+        assert sorted(process.wait(timeout=180) for process in (first, second)) == [0, 32]
+    assert machine.sh("findmnt --noheadings point; umount point").count("fuse.atoll") == 1
+
+
+def test_a_forced_umount_removes_a_busy_mount_and_commits(machine, volume):
+    machine.sh(machine.mount(volume, "commit-every=0") + "; echo a >point/a; exec 3<point; umount --force point")
+    machine.sh("findmnt point", status=1)
+    assert volume.published() == {"a": b"a\n"}
 
 
 def test_only_the_last_umount_ends_the_file_system(machine, volume):

@@ -176,6 +176,26 @@ package struct MountPoint: Sendable {
         }
     }
 
+    /// Checks the mount point again and runs `mount`, while no other mount starts here. Two that have waited for the cluster would
+    /// otherwise end up on top of each other.
+    func claim<Result>(for mount: () async throws -> Result) async throws -> Result {
+        let (file, end) = (MountRecord.base(self) + ".lock", ContinuousClock.now + .seconds(30))
+        repeat {
+            let lock = open(file, O_RDWR | O_CREAT | O_CLOEXEC, 0o600)
+            guard lock >= 0 else { throw LocalFiles.failure("create", file) }
+            defer { close(lock) }
+            var status = stat()
+            // The previous holder may have removed the file since it was opened.
+            if atoll_try_flock(lock, LOCK_EX) == 0, fstat(lock, &status) == 0, status.st_nlink > 0 {
+                defer { unlink(file) }
+                try prepare()
+                return try await mount()
+            }
+            try await Task.sleep(for: .milliseconds(50))
+        } while .now < end
+        throw CommandFailure("mount", path, "another mount is starting there", hint: "wait for it", isTemporary: true)
+    }
+
     /// Fails where this machine or this user can not mount at all. Who makes a namespace of their own for it, as `atoll run` does, needs
     /// no `helper`.
     package static func requireFUSE(helper: Bool = true) throws {

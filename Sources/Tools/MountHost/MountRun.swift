@@ -41,7 +41,7 @@ package struct MountRun: Sendable {
         let files = FilesystemVerb(kind: settings.kind, verb: "mount", target: settings.target, requireLocal: settings.requireLocal)
         try await Connection.run(settings.target.cluster, .region(settings.target.region), "mount") { connection in
             let found = try await files.find(settings.name, connection)
-            let served = try await begin(found, connection, isRun: false)
+            let served = try await point.claim { try await begin(found, connection, isRun: false) }
             if Terminal.errorIsTerminal { Terminal.error("\(settings.source) is mounted at \(point.path); Ctrl-C unmounts it") }
             try await end(served)
         }

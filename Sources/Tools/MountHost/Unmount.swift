@@ -69,7 +69,8 @@ package enum Unmount {
     }
 
     private static func detach(_ point: MountPoint, lazily: Bool, force: Bool = false) throws {
-        guard point.unmount(lazily: lazily, force: force) else {
+        // Force aborts the connection even if the mount is busy, and a dead mount must not stay.
+        guard point.unmount(lazily: lazily || force, force: force) else {
             let isBusy = errno == EBUSY
             throw CommandFailure(
                 "unmount", point.path, isBusy ? "it is busy: a program has a file or its working directory there" : MountPoint.words,

@@ -184,6 +184,7 @@ package final class FUSESession: @unchecked Sendable {
         // Most are on their way to the node before another thread would have woken.
         let task = isSlow ? Task(operation: work) : Task.immediate(operation: work)
         tasks.run(number, task, interruption: interruption, for: process)
+        if subject.number == NodeTable.root, subject.request == .getattr || subject.request == .statfs { tasks.limitForUmount(number) }
         return true
     }
 

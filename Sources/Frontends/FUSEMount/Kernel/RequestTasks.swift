@@ -97,6 +97,17 @@ final class RequestTasks: Sendable {
         }
     }
 
+    /// umount(8) calls stat and statfs on the mount point before it runs its helper, so it would block for as long as an outage lasts.
+    /// If those calls fail, it reads the mount table instead.
+    func limitForUmount(_ id: UInt64) {
+        guard isUnderWay(id) else { return }
+        Task {
+            try? await Task.sleep(for: Self.grace)
+            guard let found = state.withLock({ $0.tasks[id] }), RequestLog.name(of: found.process) == "umount" else { return }
+            found.task.cancel()
+        }
+    }
+
     private func isUnderWay(_ id: UInt64) -> Bool { state.withLock { $0.tasks[id] != nil } }
 
     var count: Int { state.withLock { $0.count } }

@@ -141,7 +141,7 @@ package final class RequestLog: Sendable {
     func flush() { accessLog?.flush() }
 
     /// Nil where it has ended, or is another machine's view of processes.
-    private static func name(of process: Int32) -> String? {
+    static func name(of process: Int32) -> String? {
         guard process > 0, let text = try? String(contentsOfFile: "/proc/\(process)/comm", encoding: .utf8) else { return nil }
         return text.trimmingCharacters(in: .newlines)
     }

@@ -10,7 +10,7 @@ package struct HelperCall: Sendable {
     }
 
     /// The exit code of both commands for a failed mount or unmount.
-    static let failureCode: Int32 = 32
+    private static let failureCode: Int32 = 32
 
     let tool: Tool
     private(set) var operands: [String] = []

@@ -46,7 +46,7 @@ struct MountHelper {
             } catch let failure as MountDaemon.Failure {
                 let retries = failure.exitCode == Self.temporaryFailureCode && end.map { .now < $0 } != false
                 if !retries || failure.message != lastMessage { Terminal.error(failure.message) }
-                guard retries else { throw Exit(HelperCall.failureCode) }
+                guard retries else { throw CommandFailure("mount", point.path, "cannot mount \(call.operands[0])") }
                 if lastMessage == nil {
                     Terminal.error("retrying " + (retry.map { "for \($0.components.seconds / 60) min" } ?? "until the cluster responds"))
                 }
