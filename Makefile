@@ -110,6 +110,7 @@ test: build test-packages python-environment
 # The same jobs with large counts, full matrices and slow scenarios, and the slow jobs. docs/contributing.md says when to run which JOBS.
 # Tests that start processes use the release build, or the program that ATOLL_BINARY names.
 test-long: build test-packages python-environment $(if $(ATOLL_BINARY),,release)
+	@./deploy/install-packages.sh --optional postgresql
 	ATOLL_TEST_LONG=1 ATOLL_BINARY=$(or $(ATOLL_BINARY),$$(./deploy/binary-path.sh $(SCRATCH)/release release)) ./Tests/CI/test.sh $(SCRATCH) $(JOBS)
 
 # The tests of one target, such as `make quick T=HTTPAPI`. FILTER chooses among them.

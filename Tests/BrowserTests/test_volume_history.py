@@ -172,3 +172,19 @@ def test_a_tag_is_moved_and_rolled_back(visitors, cluster, api, name):
     confirm(page, "Roll back")
     expect(rows(page, "Recent moves of tags")).to_contain_text(["v2 to v1dashboard", "v1 to v2dashboard", "Created on v1"])
     assert api("GET", f"{filesystem}/tags/prod").json()["version"] == 1
+
+
+def test_changes_that_are_set_aside_are_shown_and_applied(visitors, cluster, api, name):
+    filesystem = api.create(name)
+    with session(api, filesystem) as dead:
+        put(api, filesystem, "log", b"old", session=dead)
+        put(api, filesystem, "data", b"newer")
+        assert api.perform(dead, "commit", recovered=True).json()["conflicts"][0]["set_aside"]
+    page = visitors.open(cluster, f"/apps/default/{name}?tab=conflicts")
+    link(page, "View in v2").click()
+    expect(link(page, "log")).to_be_visible()
+    page.go_back()
+    button(page, "Apply the changes under /").click()
+    confirm(page, "Apply")
+    expect(heading(page, "No conflicts")).to_be_visible()
+    assert [api("GET", f"{filesystem}/files/{path}").content for path in ("log", "data")] == [b"old", b"newer"]

@@ -24,6 +24,6 @@ def test_every_scenario_passes_and_leaves_nothing_behind(tmp_path, nodes):
     result = subprocess.run(command, capture_output=True, text=True)
     assert result.returncode == 0, result.stdout + result.stderr
     counts = [int(number) for number in re.findall(r"^[a-z-]+: (\d+) operations", result.stdout, re.MULTILINE)]
-    assert len(counts) == count(quick=len(QUICK), long=19) and min(counts) > 0 and sum(counts) >= operations, result.stdout
+    assert len(counts) == count(quick=len(QUICK), long=20) and min(counts) > 0 and sum(counts) >= operations, result.stdout
     assert str(tmp_path) not in Path("/proc/self/mountinfo").read_text()
     assert list(tmp_path.iterdir()) == []

@@ -22,7 +22,7 @@ extension FileOperation {
         case .rollback(let version): version.description
         case .versions(.changeTag(let change, _)): "'\(change.name)'"
         case .versions: "tags"
-        case .resolveConflict(let index): "conflict \(index)"
+        case .resolveConflict(let index, _): "conflict \(index)"
         case .clone(let target, _): "into \(target)"
         case .batch(let batch): batch.changes.count == 1 ? "1 change" : "\(batch.changes.count) changes"
         case .readFiles(let paths): paths.count == 1 ? "1 file" : "\(paths.count) files"

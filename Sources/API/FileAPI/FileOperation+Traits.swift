@@ -62,7 +62,7 @@ extension FileOperation {
         case .diff: ("diff", [.query, .volume])
         case .rollback: ("rollback", [.change, .volume])
         case .conflicts: ("conflicts", [.query, .volume])
-        case .resolveConflict: ("resolve_conflict", [.change, .volume])
+        case .resolveConflict(_, let applies): (applies ? "apply_conflict" : "resolve_conflict", [.change, .volume])
         case .configureRetention: ("configure_retention", [.change, .volume])
         case .prune: ("prune", [.change, .volume])
         case .configureQuota: ("configure_quota", .change)

@@ -79,7 +79,8 @@ package enum FileOperation: Hashable, Sendable {
     case diff(from: VersionID, to: VersionID, limit: UInt32)
     case rollback(to: VersionID)
     case conflicts(limit: UInt32)
-    case resolveConflict(index: UInt64)
+    /// Discards what lost. With `applies`, it commits changes that were set aside instead, and returns a receipt.
+    case resolveConflict(index: UInt64, applies: Bool = false)
     /// These two destroy history, so the session API does not accept them: their own routes check the caller's rights.
     case configureRetention(RetentionChange)
     case prune(PruneRule)
@@ -269,6 +270,10 @@ package struct CommitOptions: Hashable, Sendable {
     package var wait: CommitWait
     /// Files that are open for writing are published as they were when last opened, synced or closed. Later writes stay staged.
     package var leavesOutOpenFiles = false
+    /// If another mount is or was the exclusive writer, the changes are set aside instead of refused. The receipt has that conflict.
+    package var setsAside = false
+    /// The changes are those of a mount that has died. They are set aside if others have since changed a directory that they touch.
+    package var isRecovered = false
     /// The message by which a node recognises the checkpoint of an import.
     package static let checkpointMessage = "checkpoint of an import; no visible change"
 

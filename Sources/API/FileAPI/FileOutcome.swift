@@ -224,6 +224,9 @@ package struct ConflictSummary: Hashable, Sendable {
     /// The version that lost, kept under `index`.
     package var losingVersion: VersionID
     package var size: UInt64
+    /// Only of changes that were set aside: the version that they were made on. `losingVersion` has them, all below `path`.
+    package var baseVersion: VersionID?
+    package var isSetAside: Bool { baseVersion != nil }
     package init(index: UInt64, path: FilePath, reason: String, losingVersion: VersionID, size: UInt64) {
         self.index = index
         self.path = path
@@ -293,6 +296,8 @@ package struct SessionStatus: Hashable, Sendable {
     package var keepsReceipts = false
     /// Network file systems: whether the cluster supports `MountStep.ifNamed`.
     package var checksNames = false
+    /// Volumes: the exclusive writer, as far as this node knows.
+    package var writer: ExclusiveWriter?
     package init(
         session: SessionID, filesystem: FilesystemID, version: VersionID, latest: VersionID, staged: UInt64, openFiles: UInt32,
         readOnly: Bool, lag: [RegionLag] = []

@@ -48,6 +48,8 @@ package struct VolumeUsage: Hashable, Sendable {
     package var liveBytes: UInt64
     /// Chunks that only older versions reference.
     package var historyBytes: UInt64
+    /// Unresolved conflicts whose changes were set aside.
+    package var setAside: UInt64 = 0
 
     package init(retention: Retention, versions: UInt64, liveBytes: UInt64, historyBytes: UInt64) {
         self.retention = retention

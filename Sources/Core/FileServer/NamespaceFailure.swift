@@ -26,6 +26,7 @@ extension FileFailure.Code {
             case .isDirectory: .isDirectory
             case .invalid: .invalid
             case .noSpace: .noSpace
+            case .readOnly: .readOnly
             case .tooManyLinks: .tooManyLinks
             case .outOfRange: .outOfRange
             case .nameTooLong: .nameTooLong

@@ -9,10 +9,10 @@ extension NamespaceState {
         history.versions.suffix(max(limit, 0)).reversed().map(summary)
     }
 
-    /// The kept versions in `range`, oldest first.
+    /// The kept versions in `range` that have been the latest, oldest first.
     package func summaries(in range: ClosedRange<VersionID>, limit: Int) -> [VersionSummary] {
         let recent = history.versions.reversed().prefix { $0.id >= range.lowerBound }
-        return recent.reversed().prefix { $0.id <= range.upperBound }.prefix(limit).map(summary)
+        return recent.reversed().prefix { $0.id <= range.upperBound }.filter { !$0.isSetAside }.prefix(limit).map(summary)
     }
 
     private func summary(of record: VersionRecord) -> VersionSummary {
@@ -31,7 +31,8 @@ extension ConflictSummary {
     package init(_ record: ConflictRecord) {
         self.init(
             index: record.id, path: FilePath(record.path) ?? .root, reason: record.reason.sentence,
-            losingVersion: record.losing?.version ?? VersionID(0), size: record.losing?.inode.size ?? 0)
+            losingVersion: record.losing?.version ?? VersionID(0), size: record.base == nil ? record.losing?.inode.size ?? 0 : 0)
+        baseVersion = record.base
     }
 }
 

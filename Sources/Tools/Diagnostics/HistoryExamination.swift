@@ -5,7 +5,7 @@ import FileAPI
 import LocalCluster
 import Primitives
 
-/// Warns when the version history of volumes takes much of a node's disk.
+/// Warns when the version history of volumes takes much of a node's disk, or holds changes that were set aside.
 struct HistoryExamination {
     let cluster: ClusterNodes
     /// The nodes that answer.
@@ -14,6 +14,9 @@ struct HistoryExamination {
     private struct Measured: Sendable {
         let volume: FilesystemReport
         let usage: VolumeUsage
+
+        /// What selects the volume on a command line.
+        var arguments: String { (volume.environment == "main" ? "" : "-e \(volume.environment) ") + volume.label }
     }
 
     private static let listedVolumes = 5
@@ -25,7 +28,7 @@ struct HistoryExamination {
         let lists = await cluster.ask([first]) { client in try await client.filesystems(kind: .volume) }
         guard let disks = members.first?.answer, let volumes = lists.first?.answer else { return [] }
         let measured = await measure(volumes)
-        var out: [Finding] = []
+        var out: [Finding] = measured.filter { $0.usage.setAside > 0 }.map(Self.setAside)
         if measured.count < volumes.count {
             out.append(Finding(.note, "history", "not measured for \(volumes.count - measured.count) of \(volumes.count) volumes"))
         }
@@ -42,10 +45,15 @@ struct HistoryExamination {
         return out
     }
 
+    private static func setAside(_ entry: Measured) -> Finding {
+        let count = entry.usage.setAside == 1 ? "1 set of changes is" : "\(entry.usage.setAside) sets of changes are"
+        let advice = "read, apply or discard them with `atoll volume conflicts \(entry.arguments)`"
+        return Finding(.doubtful, "volume \(entry.volume.label)", "\(count) set aside, and not in its current files; \(advice)")
+    }
+
     private static func warning(_ entry: Measured, _ space: String) -> Finding {
-        let environment = entry.volume.environment == "main" ? "" : " -e \(entry.volume.environment)"
         let sizes = "old versions use \(Show.bytes(entry.usage.historyBytes)) and live data \(Show.bytes(entry.usage.liveBytes))"
-        let advice = "run `atoll volume prune\(environment) \(entry.volume.label) --keep N`, then `atoll gc`"
+        let advice = "run `atoll volume prune \(entry.arguments) --keep N`, then `atoll gc`"
         return Finding(.doubtful, "history of volume \(entry.volume.label)", "\(sizes); \(space); \(advice)")
     }
 

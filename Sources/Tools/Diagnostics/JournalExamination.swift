@@ -22,7 +22,7 @@ struct JournalExamination {
             "the mount of \(journal.source) at \(journal.mountPoint) has left uncommitted changes in \(journal.path)"
         }
         return damaged
-            + own.map { Finding(.doubtful, "mount journal", "\(describe($0)); publish them with `atoll unmount \($0.mountPoint)`") }
+            + own.map { Finding(.doubtful, "mount journal", "\(describe($0)); recover them with `atoll unmount \($0.mountPoint)`") }
             + others.map { Finding(.note, "mount journal", "\(describe($0)); no node that was reached knows its volume") }
     }
 }

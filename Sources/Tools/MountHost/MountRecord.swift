@@ -14,6 +14,16 @@ package struct MountRecord: Codable, Sendable {
         var boot: String
     }
 
+    enum Ending: String, Codable, Sendable {
+        /// A recovery can commit the changes.
+        case uncommitted
+        case lost
+        /// The volume keeps the changes as a conflict.
+        case setAside
+        /// The changes are committed, and a recovery can release the claim.
+        case stillWriter
+    }
+
     var mountPoint: String
     /// `volume/data`
     var source: String
@@ -53,6 +63,10 @@ package struct MountRecord: Codable, Sendable {
     var neighbours: [String]?
     /// See `MountSettings.clientName`.
     var clientName: String?
+    /// Its `ExclusiveWriter.claim`, if it has one.
+    var claim: UInt64?
+    /// What `failure` has left. Older versions write only `isFinal`.
+    var ending: Ending?
     /// The cluster's CA, if the mount has no CA file and has taken it from its first node.
     var authorities: String?
 

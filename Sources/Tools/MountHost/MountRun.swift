@@ -74,8 +74,7 @@ package struct MountRun: Sendable {
 
     /// A mount that is there.
     private struct Served {
-        let endpoint: SessionEndpoint
-        let journal: JournalFile?
+        let attachment: MountAttachment
         let mount: FUSESession
         let recorder: MountRecorder?
         let record: SharedRecord
@@ -87,15 +86,11 @@ package struct MountRun: Sendable {
     /// The mount of an `atoll run` has a `MountGuard` under it, and leaves signals to the run.
     private func begin(_ found: FilesystemReport, _ connection: Connection, isRun: Bool) async throws -> Served {
         Allocator.configure()
-        let delegate = MountSessionDelegate(clientName: settings.clientName)
+        let delegate = MountSessionDelegate(volume: found.id.description, clientName: settings.clientName)
         let tag = try await followedTag(found, connection)
-        let (endpoint, nodes, version, journal, inherited) = try await endpoint(found, connection, delegate, startingAt: tag?.version)
+        let (attachment, inherited) = try await attach(to: found, connection, delegate, startingAt: tag?.version)
+        let (endpoint, nodes, version, journal) = (attachment.endpoint, attachment.nodes, attachment.version, attachment.journal)
         discardJournal.set { journal?.remove() }
-        /// What the previous mount had staged stays for the next attempt.
-        func abort() async {
-            if !endpoint.isAdopted { journal?.remove() }
-            await endpoint.end(closes: !endpoint.isAdopted)
-        }
         var options = FUSEMount.MountOptions(kind: found.id.kind, source: "\(found.id.kind.word)/\(found.label)")
         (options.region, options.home) = (endpoint.nodes.region, found.location)
         options.readOnly = settings.readOnly || settings.at != nil
@@ -107,7 +102,7 @@ package struct MountRun: Sendable {
         options.cachesUntilReload = settings.attributeCache == nil
         if let path = settings.subPath {
             do { options.root = try await directory(path, endpoint) } catch {
-                await abort()
+                await attachment.abort()
                 throw error
             }
         }
@@ -121,7 +116,7 @@ package struct MountRun: Sendable {
             recorder = try self.recorder(options, home: found.region)
             mount = FUSESession(files: files, mountPoint: point.path, accessLog: accessLog, recorder: recorder)
         } catch {
-            await abort()
+            await attachment.abort()
             throw CommandFailure("mount", point.path, error.description, hint: "choose a writable file")
         }
         if found.id.kind == .volume {
@@ -132,7 +127,7 @@ package struct MountRun: Sendable {
         let (over, signals) = (MountEnd(), isRun ? nil : DispatchQueue(label: "atoll.mount.signals", attributes: .initiallyInactive))
         if let signals { unmountOnSignals(mount, over, on: signals) }
         if let refusal = attach(mount, isGuarded: isRun) {
-            await abort()
+            await attachment.abort()
             if let path = settings.record { unlink(LocalFiles.absolute(path)) }
             throw CommandFailure("mount", point.path, refusal, hint: MountPoint.hint)
         }
@@ -145,7 +140,7 @@ package struct MountRun: Sendable {
                 state: "serving", failure: nil, log: nil, device: point.mounted?.device, tokenFile: tokenFile(connection),
                 caFile: ClientTrust.defaultFile.map { LocalFiles.absolute($0) }, readOnly: options.readOnly,
                 node: endpoint.link.nodeID.rawValue, journal: journal?.path, neighbours: nodes.candidates.map(\.address),
-                clientName: settings.clientName), at: point,
+                clientName: settings.clientName, claim: attachment.claim?.number), at: point,
             journal: journal)
         delegate.onMove.set { record.moved(to: $0) }
         delegate.onLoss.set { record.setLoss($0) }
@@ -165,7 +160,7 @@ package struct MountRun: Sendable {
             inherited?.removeRecords()
         } catch {
             _ = point.unmount(lazily: true)
-            await abort()
+            await attachment.abort()
             throw error
         }
         if settings.localLocks {
@@ -181,7 +176,6 @@ package struct MountRun: Sendable {
             let watch = TokenWatch(file: file, filesystem: found.id, client: connection.client, endpoint: endpoint, nodes: nodes)
             tasks.append(Task { await watch.run() })
         }
-        let name = settings.clientName ?? "\(LocalUser.host):\(point.path)"
         let reporter = FollowerReporter(volume: found.id, name: name, tag: tag, version: version, endpoint: endpoint, nodes: nodes)
         if settings.follows {
             let path = settings.subPath.flatMap { FilePath($0) }
@@ -191,7 +185,7 @@ package struct MountRun: Sendable {
             tasks.append(Task { [root = options.root] in await follower.run(from: version, root: root) })
         }
         return Served(
-            endpoint: endpoint, journal: journal, mount: mount, recorder: recorder, record: record, over: over, tasks: tasks,
+            attachment: attachment, mount: mount, recorder: recorder, record: record, over: over, tasks: tasks,
             reporter: reporter)
     }
 
@@ -231,47 +225,15 @@ package struct MountRun: Sendable {
         if settings.follows { await served.reporter.end() }
         // They have what was closed last, too.
         defer { endLogs(served) }
-        try await finish(served)
+        let commits = served.mount.files.commits
+        try await LastCommit(attachment: served.attachment, commits: commits, record: served.record, source: settings.source, point: point)
+            .run()
     }
 
     private func endLogs(_ served: Served) {
         served.mount.endFiles()
         if let path = settings.record, let leftOut = served.recorder?.end(), leftOut > 0 {
             Terminal.error("warning: \(leftOut) operations were dropped from \(path): it is full, or its disk was too slow")
-        }
-    }
-
-    /// The session, the nodes that can take it over, the version that it shows, its journal, and what it has inherited.
-    private func endpoint(
-        _ found: FilesystemReport, _ connection: Connection, _ delegate: MountSessionDelegate, startingAt start: VersionID?
-    ) async throws
-        -> (SessionEndpoint, RegionNodes, VersionID, JournalFile?, Leftover?)
-    {
-        var options = Self.sessionOptions(found.id.kind)
-        options.version = try await connection.client.resolve(optional: settings.version(), in: found.id)
-        (options.readOnly, options.requireLocal) = (settings.readOnly, settings.requireLocal)
-        let nodes = RegionNodes(connection.client, region: try await connection.client.status().region.name)
-        do {
-            let left = try await leftBehind(found, options, nodes, connection)
-            let node = left?.node ?? nodes.node(connection.client.address)
-            // That of the connection tells what it waits for.
-            let client = left?.node.client ?? connection.client
-            let session = if let left { left.session } else { try await fresh(found, options, at: start, connection) }
-            await nodes.learn(from: node.address)
-            let link = SessionEndpoint.Link(generation: 1, node: node, nodeID: try await client.status().node, session: session)
-            guard case .session(let begun) = try await client.perform(.sessionStatus, session: session).outcome.value else {
-                throw CommandFailure("mount", point.path, "the node did not report the session's status")
-            }
-            let stages = found.id.kind == .volume && !begun.readOnly
-            let journal = left?.leftover.journal ?? (stages ? MountJournals.create(for: point, spoolLimit: settings.cache.spoolLimit) : nil)
-            let endpoint = SessionEndpoint(
-                nodes, found.id, options, link: link, status: begun, timeoutPolicy: settings.timeoutPolicy, spool: journal?.spool,
-                journalFile: journal, delegate: delegate)
-            if found.id.kind == .volume { await endpoint.maintainCheckpoint() }
-            return (endpoint, nodes, begun.version, journal, left?.leftover)
-        } catch {
-            await nodes.shutdown()
-            throw error
         }
     }
 
@@ -297,15 +259,6 @@ package struct MountRun: Sendable {
         }
         thread.name = "atoll-mount"
         thread.start()
-    }
-
-    /// Apart from `endpoint`: the optimiser of Swift 6.3.1 fails on both in one.
-    private func fresh(_ found: FilesystemReport, _ options: SessionOptions, at start: VersionID?, _ connection: Connection) async throws
-        -> SessionID
-    {
-        var options = options
-        options.startsAt = start
-        return try await connection.client.openSession(found.id, options: options)
     }
 
     static func sessionOptions(_ kind: FilesystemKind) -> SessionOptions {
@@ -334,55 +287,4 @@ package struct MountRun: Sendable {
 
     /// `atoll unmount` repeats a line of the log that begins with this.
     static let writeWarning = "warning: a write failed, and its program may not have noticed: "
-
-    /// The last commit. What it cannot publish stays in the journal, and the record says so.
-    private func finish(_ served: Served) async throws {
-        let (endpoint, record) = (served.endpoint, served.record)
-        if served.mount.files.commits.hasWork { record.finishes() }
-        do {
-            _ = try await Self.within(Self.lastCommit) {
-                try await served.mount.files.commits.end { Terminal.error(Self.writeWarning + Terminal.escaped($0.description)) }
-            }
-        } catch {
-            let failure = (error as? FileFailure).map(finalFailure)
-            // ESTALE also reports a file's lost writes after a commit, and a commit that can be repeated.
-            var isFinal = failure?.code == .stale
-            if isFinal, endpoint.snapshot.hasStaged { isFinal = await endpoint.isDeleted() }
-            // The next mount would know nothing of it.
-            let writeError = served.mount.files.commits.takeWriteError().map { "a write to \($0.object) failed: \($0.cause)" }
-            let loss = (endpoint.loss?.cause ?? writeError).map { "; before that, \($0)" } ?? ""
-            record.failed((failure?.description ?? "\(error)") + loss, isFinal: isFinal)
-            await endpoint.leaveJournal(hasUnsent: served.mount.files.commits.hasUnsentChanges)
-            if isFinal { served.journal?.remove() }
-            await endpoint.end(closes: false)
-            if let writeError { Terminal.error("warning: \(Terminal.escaped(writeError))") }
-            throw failure ?? CommandFailure("mount", point.path, "\(error)")
-        }
-        served.journal?.remove()
-        record.remove()
-        await endpoint.end()
-    }
-
-    /// The Python SDK recognises the first words.
-    private func finalFailure(_ error: FileFailure) -> CommandFailure {
-        var failure = CommandFailure(error, "commit at the end of the mount")
-        failure.object = "of \(settings.source)"
-        if error.operation != "commit" { failure.cause = "\(error.operation) \(error.object): \(error.cause)" }
-        return failure
-    }
-
-    private static func within<Result: Sendable>(_ limit: Duration, _ body: @escaping @Sendable () async throws -> Result) async throws
-        -> Result
-    {
-        try await withThrowingTaskGroup(of: Result.self) { group in
-            group.addTask { try await body() }
-            group.addTask {
-                try await Task.sleep(for: limit)
-                throw FileFailure(
-                    .timedOut, operation: "commit", object: "mount", cause: "did not finish within \(limit.components.seconds) s")
-            }
-            defer { group.cancelAll() }
-            return try await group.next()!
-        }
-    }
 }

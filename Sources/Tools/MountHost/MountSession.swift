@@ -7,6 +7,8 @@ import Primitives
 /// Connects a mount's session to its log and its request statistics.
 struct MountSessionDelegate: SessionDelegate {
     let role = "mount"
+    /// The file system's id.
+    let volume: String
     var clientName: String?
     /// Set after the session is open, because the mount is built on the session.
     let onMove = Hook<@Sendable (SessionEndpoint.Link) -> Void>()
@@ -19,6 +21,10 @@ struct MountSessionDelegate: SessionDelegate {
     func completed(_ operation: FileOperation, _ outcome: FileOutcome, node: String) {
         RequestTrace.current?.add(operation, outcome.cost, outcome.waits, by: node)
         guard case .receipt(let receipt) = outcome.value, !receipt.conflicts.isEmpty else { return }
+        if let conflict = receipt.conflicts.last(where: \.isSetAside) {
+            let text = "changes under \(conflict.path) were not published; \(FileFailure.setAside(conflict).cause)"
+            return Terminal.error(MountNotice.conflict.line("\(text); see `atoll volume conflicts \(volume)`"))
+        }
         let paths = receipt.conflicts.prefix(3).map { String($0.path.description.prefix(200)) }.joined(separator: ", ")
         let count = "\(receipt.conflicts.count) conflicts: see `atoll volume conflicts`"
         Terminal.error(MountNotice.conflict.line("\(receipt.version) overrode another client's change to \(paths); \(count)"))

@@ -25,6 +25,9 @@ package struct MountSettings: Sendable {
     /// See `MountOptions.group`.
     package var group: UInt32?
     package var subPath: String?
+    /// Whether the mount claims to be the volume's only writer, and whether it replaces one that has.
+    package var isExclusive = false
+    package var takesOver = false
     /// Names the mount in commits, in the history of tags and in the list of followers.
     package var clientName: String?
     /// Seconds between background commits; nil is 5, and 0 disables them.

@@ -54,7 +54,9 @@ final class SharedRecord: Sendable {
 
     func warn(_ text: String) { change { $0.warning = text } }
 
-    func failed(_ words: String, isFinal: Bool) { change { ($0.state, $0.failure, $0.isFinal) = ("failed", words, isFinal) } }
+    func failed(_ cause: String, as ending: MountRecord.Ending) {
+        change { ($0.state, $0.failure, $0.ending, $0.isFinal) = ("failed", cause, ending, ending == .lost || ending == .setAside) }
+    }
 
     private func change(_ body: (inout MountRecord) -> Void) {
         record.withLock { record in

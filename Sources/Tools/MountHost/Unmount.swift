@@ -6,6 +6,7 @@ import LocalCluster
 package enum Unmount {
     package static let recoveryHint =
         "as the user who mounted it, run `atoll unmount` or remount it at the same mount point to recover the staged changes"
+    static let releaseHint = "when the cluster is reachable, run `atoll unmount` again or remount it at the same mount point"
 
     /// `lazy` detaches the mount even if files are open.
     package static func run(_ point: MountPoint, lazy: Bool) async throws {
@@ -79,11 +80,16 @@ package enum Unmount {
     }
 
     private static func uncommitted(_ record: MountRecord, _ cause: String) -> CommandFailure {
-        CommandFailure(
-            "unmount", record.mountPoint, "unmounted, but some changes were not committed: \(cause)",
-            hint: record.source.hasPrefix("volume/")
-                ? (record.isFinal == true ? "they cannot be recovered" : recoveryHint)
-                : "repeat the latest writes; a network file system does not stage changes")
+        switch record.ending {
+        case .stillWriter?: CommandFailure("unmount", record.mountPoint, "unmounted, and \(cause)", hint: releaseHint)
+        case .setAside?: CommandFailure("unmount", record.mountPoint, "unmounted, but some changes were not published: \(cause)")
+        case .uncommitted?, .lost?, nil:
+            CommandFailure(
+                "unmount", record.mountPoint, "unmounted, but some changes were not committed: \(cause)",
+                hint: record.source.hasPrefix("volume/")
+                    ? (record.isFinal == true ? "they cannot be recovered" : recoveryHint)
+                    : "repeat the latest writes; a network file system does not stage changes")
+        }
     }
 
     private static func repeatWriteWarning(from log: FileHandle?) {
@@ -113,13 +119,21 @@ package enum Unmount {
         var losses = EndedRecord.takeLosses(at: point)
         // The error has room for one cause.
         defer { for loss in losses { Terminal.error("warning: an earlier mount process here had exited and \(Terminal.escaped(loss))") } }
+        var setAside: String?
         for left in try Leftover.all(at: point, spoolLimit: .max) {
-            if let loss = try await DeadMount(left: left).publish() { losses.append(loss) }
+            let outcome = try await DeadMount(left: left).publish()
+            if let loss = outcome.loss { losses.append(loss) }
+            if let conflict = outcome.setAside { setAside = "conflict \(conflict.index) of \(left.record.source)" }
         }
         // That of a network file system stays, so that the next mount here ends its locks.
         if record?.source.hasPrefix("volume/") == true { MountRecord.remove(point) }
         losses += MountJournals.unidentified(at: point).map {
             "its changes in \($0) cannot be recovered: \(MountJournals.recordName) is damaged"
+        }
+        if let setAside {
+            throw CommandFailure(
+                "unmount", point.path, "unmounted, but the mount process had exited and its changes were set aside as \(setAside)",
+                hint: "read, apply or discard them with `atoll volume conflicts`")
         }
         guard let loss = losses.popLast() else { return }
         throw CommandFailure(

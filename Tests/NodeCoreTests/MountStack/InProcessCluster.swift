@@ -232,12 +232,12 @@ final class InProcessCluster: @unchecked Sendable {
 
     /// A session as a mount opens it, by default of the volume. It continues what `journal` has saved.
     func endpoint(
-        on node: Int = 0, of filesystem: FilesystemID? = nil, readOnly: Bool = false, journal: JournalFile? = nil,
+        on node: Int = 0, of filesystem: FilesystemID? = nil, readOnly: Bool = false, journal: JournalFile? = nil, claim: UInt64 = 0,
         log: @escaping @Sendable (String) -> Void = { _ in }
     ) async throws -> SessionEndpoint {
         let filesystem = filesystem ?? volume
         var options = SessionOptions(readOnly: readOnly, idleLimit: .seconds(86_400))
-        (options.keepsNumbers, options.keepsSnapshot) = (true, filesystem.kind == .volume)
+        (options.keepsNumbers, options.keepsSnapshot, options.claim) = (true, filesystem.kind == .volume, claim)
         if filesystem.kind == .nfs { (options.attributeCache, options.asksOnce) = (.zero, true) }
         let indices = node < nearNodes ? (0..<nearNodes).map { (node + $0) % nearNodes } : [node]
         let token = TestToken()

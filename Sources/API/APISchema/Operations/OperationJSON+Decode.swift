@@ -37,6 +37,7 @@ extension FileOperation {
         case "rollback": self = .rollback(to: VersionID(try json.unsigned("to")))
         case "conflicts": self = .conflicts(limit: try json.limit(default: 100, maximum: 10_000))
         case "resolve_conflict": self = .resolveConflict(index: try json.unsigned("index"))
+        case "apply_conflict": self = .resolveConflict(index: try json.unsigned("index"), applies: true)
         case "batch": self = .batch(try ChangeBatch(json: json))
         case "read_files": self = .readFiles(try json.rows("files") { row throws(FileFailure) in try row.path("path") })
         case "sequenced":
@@ -190,6 +191,7 @@ extension CommitOptions {
         }
         self.init(ifUnchanged: try json.bool("if_unchanged"), message: message, wait: try CommitWait(json: json["wait"]))
         leavesOutOpenFiles = try json.bool("leave_out_open_files")
+        (setsAside, isRecovered) = (try json.bool("set_aside"), try json.bool("recovered"))
     }
 }
 

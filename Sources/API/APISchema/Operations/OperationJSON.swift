@@ -21,7 +21,7 @@ extension FileOperation: JSONEncodable {
         "reload",
         "session_status", "history", "diff", "rollback", "conflicts", "resolve_conflict", "flush", "exchange", "make_node", "zero_range",
         "test_lock", "make", "seek", "copy_range", "extents", "allocate", "batch", "read_files", "sequenced", "resume",
-        "mount",
+        "mount", "apply_conflict",
     ]
 
     package func write(to writer: inout JSONWriter) { write(to: &writer, timeout: nil) }
@@ -147,7 +147,7 @@ extension FileOperation: JSONEncodable {
             writer.field("to", to.rawValue)
             writer.field("limit", limit)
         case .rollback(let version): writer.field("to", version.rawValue)
-        case .resolveConflict(let index): writer.field("index", index)
+        case .resolveConflict(let index, _): writer.field("index", index)
         case .configureRetention(let change): change.writeFields(to: &writer)
         case .configureQuota(let change): change.writeFields(to: &writer)
         case .prune(let rule): rule.writeFields(to: &writer)
@@ -244,6 +244,8 @@ extension CommitOptions {
         writer.field("if_unchanged", ifUnchanged)
         writer.field("message", message)
         if leavesOutOpenFiles { writer.field("leave_out_open_files", true) }
+        if setsAside { writer.field("set_aside", true) }
+        if isRecovered { writer.field("recovered", true) }
         switch wait {
         case .policy: writer.field("wait", "policy")
         case .local: writer.field("wait", "local")

@@ -144,6 +144,7 @@ extension ConflictSummary {
         self.init(
             index: try json.unsigned("index"), path: try json.path("path"), reason: try json.string("reason"),
             losingVersion: VersionID(try json.unsigned("losing_version")), size: try json.unsigned("size"))
+        baseVersion = try json.optionalUnsigned("base_version").map(VersionID.init)
     }
 }
 
@@ -174,6 +175,10 @@ extension SessionStatus {
         keepsReceipts = try json.bool("keeps_receipts")
         checksNames = try json.bool("checks_names")
         hasRoom = try json.bool("has_room")
+        guard let exclusive = json["writer"] else { return }
+        writer = ExclusiveWriter(
+            claim: try exclusive.unsigned("claim"), name: try exclusive.string("name"),
+            since: WallTime(nanoseconds: Int64(bitPattern: try exclusive.identifier("since_ns"))))
     }
 }
 

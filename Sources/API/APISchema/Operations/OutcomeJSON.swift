@@ -190,6 +190,10 @@ extension ConflictSummary: JSONEncodable {
             $0.field("reason", reason)
             $0.field("losing_version", losingVersion.rawValue)
             $0.field("size", size)
+            if let baseVersion {
+                $0.field("set_aside", true)
+                $0.field("base_version", baseVersion.rawValue)
+            }
         }
     }
 }
@@ -225,6 +229,17 @@ extension SessionStatus: JSONEncodable {
         if acceptsMountSteps { writer.field("accepts_mount_steps", true) }
         if keepsReceipts { writer.field("keeps_receipts", true) }
         if checksNames { writer.field("checks_names", true) }
+        if let exclusive = self.writer { writer.field("writer", exclusive) }
+    }
+}
+
+extension ExclusiveWriter: JSONEncodable {
+    package func write(to writer: inout JSONWriter) {
+        writer.object {
+            $0.field("name", name)
+            $0.field("claim", claim)
+            $0.field("since_ns", identifier: UInt64(bitPattern: since.nanoseconds))
+        }
     }
 }
 

@@ -43,6 +43,14 @@ extension ResumeStep {
             writer.field("commit", identifier: commit)
         case .dropUnsynced: writer.field("step", "drop_unsynced")
         case .release: writer.field("step", "release")
+        case .changeWriter(.claim(let nonce, let name, let takeOver)):
+            writer.field("step", "claim")
+            writer.field("nonce", identifier: nonce)
+            writer.field("name", name)
+            writer.field("take_over", takeOver)
+        case .changeWriter(.release(let claim)):
+            writer.field("step", "release_claim")
+            writer.field("claim", claim)
         }
     }
 
@@ -58,6 +66,10 @@ extension ResumeStep {
         case "attempt": self = .attempt(commit: try json.identifier("commit"))
         case "drop_unsynced": self = .dropUnsynced
         case "release": self = .release
+        case "claim":
+            self = .changeWriter(
+                .claim(nonce: try json.identifier("nonce"), name: try json.string("name"), takeOver: try json.bool("take_over")))
+        case "release_claim": self = .changeWriter(.release(claim: try json.unsigned("claim")))
         default: throw JSON.invalid("step", "unknown step; see docs/formats/wire.md")
         }
     }

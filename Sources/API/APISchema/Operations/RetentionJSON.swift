@@ -58,6 +58,7 @@ extension VolumeUsage: JSONEncodable {
             writer.field("live_bytes", liveBytes)
             writer.field("history_bytes", historyBytes)
             writer.field("versions", versions)
+            writer.field("set_aside", setAside)
             retention.writeFields(to: &writer)
         }
     }
@@ -66,6 +67,7 @@ extension VolumeUsage: JSONEncodable {
         self.init(
             retention: try Retention(json: json), versions: try json.unsigned("versions"), liveBytes: try json.unsigned("live_bytes"),
             historyBytes: try json.unsigned("history_bytes"))
+        setAside = try json.unsigned("set_aside", default: 0)
     }
 }
 

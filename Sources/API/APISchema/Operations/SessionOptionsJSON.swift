@@ -14,6 +14,7 @@ extension SessionOptions: JSONEncodable {
             if requireLocal { $0.field("require_local", true) }
             if keepsNumbers { $0.field("keep_numbers", true) }
             if keepsSnapshot { $0.field("keep_snapshot", true) }
+            if claim != 0 { $0.field("claim", claim) }
             origin?.writeFields(to: &$0)
             if asksOnce { $0.field("ask_once", true) }
             if waitsForCloses { $0.field("wait_for_closes", true) }
@@ -43,6 +44,7 @@ extension SessionOptions: JSONEncodable {
         requireLocal = try json.bool("require_local")
         keepsNumbers = try json.bool("keep_numbers")
         keepsSnapshot = try json.bool("keep_snapshot")
+        claim = try json.unsigned("claim", default: 0)
         origin = try SnapshotOrigin(fieldsOf: json)
         asksOnce = try json.bool("ask_once")
         waitsForCloses = try json.bool("wait_for_closes")

@@ -38,6 +38,8 @@ package enum ResumeStep: Hashable, Sendable {
     case reopen(InodeID)
     /// No session will succeed this one.
     case release
+    /// Claims or releases the volume, and returns the session's status after that. It does not change the session's own claim.
+    case changeWriter(WriterChange)
 
     // The remaining steps are sequenced.
 
@@ -57,7 +59,7 @@ package enum ResumeStep: Hashable, Sendable {
 
     package var needsSequence: Bool {
         switch self {
-        case .begin, .prepareReload, .reopen, .release: false
+        case .begin, .prepareReload, .reopen, .release, .changeWriter: false
         case .settle, .checkpoint, .confirm, .restore, .attempt, .dropUnsynced: true
         }
     }

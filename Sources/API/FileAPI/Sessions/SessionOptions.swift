@@ -39,6 +39,8 @@ package struct SessionOptions: Hashable, Sendable {
     /// Volumes: a commit publishes and changes nothing that the session sees; only a reload brings in what others committed. Without it,
     /// a commit that the client asks for moves the session to the committed version.
     package var keepsSnapshot = false
+    /// Volumes: the `ExclusiveWriter.claim` under which the session writes, or 0.
+    package var claim: UInt64 = 0
     /// Volumes, with `startsAt`: the session sees this, if the versions for it are still kept.
     package var origin: SnapshotOrigin?
     /// Volumes: what is staged can be had as a journal (`JournalPart`), for a front end that keeps it on a disk, and the session begins

@@ -117,7 +117,7 @@ package final class SessionEndpoint: MountableSession {
     let delegate: any SessionDelegate
     /// When each cause of a wait was last seen, within the last minute.
     private let recentWaits = Mutex<[String: ContinuousClock.Instant]>([:])
-    private let lastFullDiskCause = Mutex<String?>(nil)
+    private let lastExplainedCause = Mutex<String?>(nil)
 
     /// `status` is that of the session of `link`. If it has staged changes, they are those of a client that has died.
     package init(
@@ -138,6 +138,7 @@ package final class SessionEndpoint: MountableSession {
             initial.volume.follow(status)
             (initial.volume.isAdopted, initial.volume.hasStaged) = (status.staged > 0, status.staged > 0)
             (initial.volume.hasSynced, initial.volume.isPristine) = (status.staged > 0, status.staged == 0)
+            initial.volume.isRecovered = status.staged > 0
             initial.volume.plainVersion = status.staged > 0 ? nil : status.version
             initial.volume.journal.tear("the session has no checkpoint")
         }
@@ -168,7 +169,7 @@ package final class SessionEndpoint: MountableSession {
             // A change without a caller may take effect at any moment.
             if state.volume.abandoned > 0 || state.volume.loss != nil || state.volume.lostView != nil { snapshot.acceptsBatches = false }
             (snapshot.hasStaged, snapshot.isRecovering) = (state.volume.hasStaged, state.isRecovering)
-            (snapshot.isCutOff, snapshot.hasLoss) = (state.volume.isCutOff, state.volume.loss != nil)
+            (snapshot.isCutOff, snapshot.hasLoss) = (state.volume.isCutOff, state.volume.loss != nil || state.volume.setAside != nil)
             return snapshot
         }
     }
@@ -177,6 +178,8 @@ package final class SessionEndpoint: MountableSession {
     package var link: Link { state.withLock { $0.link } }
     /// A loss of staged changes that no commit has reported yet.
     package var loss: FileFailure? { state.withLock { $0.volume.loss } }
+    /// Until a reload, commits fail with `FileFailure.setAside` of this, after they have added their changes to it.
+    package var setAside: ConflictSummary? { state.withLock { $0.volume.setAside } }
 
     package func perform(_ operation: FileOperation, payload: ByteBuffer?) async throws(FileFailure) -> FileReply {
         try await perform(operation, payload: payload, object: nil)
@@ -300,7 +303,7 @@ package final class SessionEndpoint: MountableSession {
             guard isRepeated else {
                 state.withLock { $0.wasRefused(operation, failure) }
                 delegate.refused(operation, failure, node: link.node.address)
-                reportFullDisk(failure)
+                explainRefusal(failure)
                 throw failure
             }
             delegate.willRetry(after: failure)
@@ -369,10 +372,11 @@ package final class SessionEndpoint: MountableSession {
         FileFailure(.timedOut, operation: operation.name, object: failure.object, cause: failure.cause, hint: failure.hint)
     }
 
-    /// The program sees only ENOSPC, so the mount logs the node's explanation, once for each cause.
-    func reportFullDisk(_ failure: FileFailure) {
-        guard failure.code == .noSpace, failure.cause.split(separator: " ").contains("disk") else { return }
-        let isNew = lastFullDiskCause.withLock { last in
+    /// The program sees only ENOSPC or EROFS, so the mount logs the node's explanation, once for each cause.
+    func explainRefusal(_ failure: FileFailure) {
+        let isDiskFull = failure.code == .noSpace && failure.cause.split(separator: " ").contains("disk")
+        guard isDiskFull || failure.code == .readOnly && !isReadOnly else { return }
+        let isNew = lastExplainedCause.withLock { last in
             defer { last = failure.cause }
             return last != failure.cause
         }

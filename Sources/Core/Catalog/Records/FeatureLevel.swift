@@ -77,10 +77,13 @@ package struct FeatureLevel: Hashable, Comparable, Sendable, CustomStringConvert
     /// A history of each tag's moves. Retention keeps the version before the last move.
     package static let tagHistory = FeatureLevel(15)
 
+    /// Exclusive writers of volumes, and commits whose changes are set aside instead of published.
+    package static let fencing = FeatureLevel(16)
+
     /// The level of a node that declares none: that of the first release.
     package static let baseline = FeatureLevel(4)
     /// The highest level that this program supports.
-    package static let newest = FeatureLevel(15)
+    package static let newest = FeatureLevel(16)
 
     package static func < (a: FeatureLevel, b: FeatureLevel) -> Bool { a.rawValue < b.rawValue }
     package var description: String { "\(rawValue)" }

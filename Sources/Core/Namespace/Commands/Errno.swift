@@ -12,6 +12,7 @@ package enum Errno: UInt32, Sendable, Hashable, CaseIterable {
     case invalid = 22
     case fileTooBig = 27
     case noSpace = 28
+    case readOnly = 30
     case tooManyLinks = 31
     case outOfRange = 34
     case nameTooLong = 36
@@ -38,6 +39,7 @@ package enum Errno: UInt32, Sendable, Hashable, CaseIterable {
         case .invalid: "EINVAL"
         case .fileTooBig: "EFBIG"
         case .noSpace: "ENOSPC"
+        case .readOnly: "EROFS"
         case .tooManyLinks: "EMLINK"
         case .outOfRange: "ERANGE"
         case .nameTooLong: "ENAMETOOLONG"

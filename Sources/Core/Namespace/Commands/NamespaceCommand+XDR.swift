@@ -124,6 +124,9 @@ extension NamespaceOperation: XDRCodable {
             writer.write(UInt32(author == nil ? 30 : 31))
             writer.write(change)
             if let author { writer.write(author) }
+        case .changeWriter(let change):
+            writer.write(UInt32(32))
+            writer.write(change)
         case .pruneVersions(let limit):
             writer.write(UInt32(28))
             writer.write(limit)
@@ -160,6 +163,7 @@ extension NamespaceOperation: XDRCodable {
             return .copyRange(source: source, target: target, copy, standIn: standIn)
         case 30: return .changeTag(try reader.value())
         case 31: return .changeTag(try reader.value(), by: try reader.value(TagAuthor.self))
+        case 32: return .changeWriter(try reader.value())
         case 28: return .pruneVersions(try reader.value(VersionLimit.self))
         default: throw .badValue(what: "namespace operation", value: UInt64(tag))
         }

@@ -64,6 +64,8 @@ package enum NamespaceOperation: Hashable, Sendable {
     case pruneVersions(VersionLimit)
     /// Requires feature level 9.
     case changeTag(TagChange, by: TagAuthor? = nil)
+    /// Requires feature level 16.
+    case changeWriter(WriterChange)
 }
 
 extension InodeID {

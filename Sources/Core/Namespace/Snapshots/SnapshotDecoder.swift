@@ -15,6 +15,7 @@ package struct SnapshotDecoder {
     private var conflicts: [ConflictRecord] = []
     private var tags = TagTable()
     private var tagLog = TagLog()
+    private var writers = WriterTable()
     /// Newest first; the last one's tree is still being changed into what it was.
     private var versions: [VersionRecord] = []
     private var tree: NamespaceTree?
@@ -47,7 +48,7 @@ package struct SnapshotDecoder {
         var state = NamespaceState(
             tree: live, settings: header.settings, nextInode: header.nextInode, lastChange: header.lastChange, history: history,
             isSession: header.isSession)
-        (state.tags, state.tagLog) = (tags, tagLog)
+        (state.tags, state.tagLog, state.writers) = (tags, tagLog, writers)
         state.references = references
         state.conflictLog = ConflictLog(records: conflicts, lastID: header.lastConflict)
         let actual = state.namespaceDigest
@@ -79,6 +80,7 @@ package struct SnapshotDecoder {
         case .conflict: conflicts.append(try reader.value())
         case .tags: tags = try reader.value()
         case .tagMove: tagLog.moves.append(try reader.value())
+        case .writers: writers = try reader.value()
         case .version: try version(&reader)
         case .delta: try delta(&reader)
         case .end:

@@ -16,6 +16,7 @@ import Primitives
 /// | 7 | end | the namespace digest |
 /// | 8 | tags | the last revision and the tags; before the end, if the volume has ever had a tag |
 /// | 9 | tag move | one recorded move of a tag, oldest first; before the tags |
+/// | 10 | writers | the last claim and the exclusive writer; before the end, if the volume has ever had one |
 ///
 /// The newest version is written as its difference from the live tree, each older one as its
 /// difference from the next newer: the whole is as large as the live tree and what ever changed.
@@ -29,6 +30,7 @@ enum SnapshotItem: UInt32 {
     case end = 7
     case tags = 8
     case tagMove = 9
+    case writers = 10
 
     static let magic: UInt32 = 0x4154_4e53
     static let formatVersion: UInt32 = 1
@@ -140,6 +142,10 @@ package struct SnapshotEncoder: Sendable {
             if state.tags.isUsed {
                 writer.write(SnapshotItem.tags.rawValue)
                 writer.write(state.tags)
+            }
+            if state.writers.isUsed {
+                writer.write(SnapshotItem.writers.rawValue)
+                writer.write(state.writers)
             }
             writer.write(SnapshotItem.end.rawValue)
             writer.write(state.namespaceDigest)

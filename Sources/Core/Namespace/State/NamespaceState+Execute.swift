@@ -51,6 +51,9 @@ extension NamespaceState {
         case .changeTag(let change, let author):
             try changeTag(change, by: author, at: context.time)
             return .done
+        case .changeWriter(let change):
+            try writers.apply(change, at: context.time)
+            return .done
         case .pruneVersions(let limit):
             history = prunedHistory(limit, at: context.time)
             return .done
@@ -93,7 +96,8 @@ extension NamespaceState {
 extension NamespaceOperation {
     var mayBeBatched: Bool {
         switch self {
-        case .batch, .commitChanges, .rollback, .resolveConflict, .configure, .configureFields, .pruneVersions, .changeTag: false
+        case .batch, .commitChanges, .rollback, .resolveConflict, .configure, .configureFields, .pruneVersions, .changeTag, .changeWriter:
+            false
         default: true
         }
     }
@@ -127,6 +131,7 @@ extension NamespaceOperation {
         case .resolveConflict: "resolve conflict"
         case .pruneVersions: "prune"
         case .changeTag: "tag"
+        case .changeWriter: "claim"
         }
     }
 }

@@ -28,6 +28,7 @@ package struct NamespaceState: Sendable {
     package internal(set) var conflictLog = ConflictLog()
     package internal(set) var tags = TagTable()
     package internal(set) var tagLog = TagLog()
+    package internal(set) var writers = WriterTable()
     /// Versions that sessions stand on, ascending. The owner of this state sets them, and encodes them in its snapshots.
     package private(set) var heldVersions: [VersionID] = []
     /// Within a batch: what it made last.

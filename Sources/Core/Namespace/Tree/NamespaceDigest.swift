@@ -42,6 +42,7 @@ extension NamespaceState {
         writer.write(conflictLog.records)
         if tags.isUsed { writer.write(tags) }
         if !tagLog.moves.isEmpty { writer.write(tagLog.moves) }
+        if writers.isUsed { writer.write(writers) }
         return NamespaceDigest(tree: tree.digest, state: SHA256.hash(writer.bytes))
     }
 

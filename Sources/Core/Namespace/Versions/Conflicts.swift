@@ -23,6 +23,12 @@ package enum ConflictReason: UInt32, Sendable, Hashable, CaseIterable {
     case contentGone = 9
     /// The later commit removed a file that the earlier had renamed; it stays under its new name.
     case removedAfterRename = 10
+    /// Recovered changes were set aside, because their `Footprint` has changed since. Requires feature level 16.
+    case outdated = 11
+    /// Changes were set aside, because another mount is or was the exclusive writer. Requires feature level 16.
+    case fenced = 12
+
+    var setsAside: Bool { self == .outdated || self == .fenced }
 
     package var sentence: String {
         switch self {
@@ -36,6 +42,8 @@ package enum ConflictReason: UInt32, Sendable, Hashable, CaseIterable {
         case .directoryCycle: "not moved because another commit moved its new parent into it"
         case .contentGone: "not restored because its content is no longer retained"
         case .removedAfterRename: "removed under its old name; kept under the new name from another commit"
+        case .outdated: "set aside: recovered after others had changed the same directories"
+        case .fenced: "set aside: another mount had become the exclusive writer"
         }
     }
 }
@@ -53,6 +61,9 @@ package struct ConflictRecord: Hashable, Sendable {
     package var author: String
     /// The version and inode that lost. That version is kept until the conflict is resolved or goes.
     package var losing: Losing?
+    /// Only of changes that were set aside: the version that they were made on. `version` and `losing` are then the one that has them,
+    /// and `path` is the directory that contains them all.
+    package var base: VersionID?
 
     package static let pathBytes = 65_536
 
@@ -74,37 +85,54 @@ package enum ConflictResolution: Hashable, Sendable {
     /// Puts a copy of what lost at a path (nil: its own path with `.conflict-vN` added), replacing
     /// nothing, as a commit.
     case restore(path: [UInt8]?, CommitInfo)
+    /// Commits changes that were set aside. Requires feature level 16.
+    case apply(CommitInfo)
 }
 
 /// The conflicts in which something lost and that nobody has resolved, oldest first. The oldest go
 /// when there are too many: they were answered to the commit and are in the history while it lasts.
+/// Changes that were set aside exist nowhere else, so their records never go by themselves, and have their own limit.
 package struct ConflictLog: Sendable {
+    static let setAsideMax = 1_000
+
     package private(set) var records = PagedArray<ConflictRecord>()
     private(set) var lastID: UInt64 = 0
+    package private(set) var setAsideCount = 0
 
     init(records: [ConflictRecord] = [], lastID: UInt64 = 0) {
         self.records = PagedArray(records)
         self.lastID = lastID
+        setAsideCount = records.count { $0.base != nil }
     }
 
     mutating func append(_ record: ConflictRecord, limit: UInt32) -> UInt64 {
-        guard limit > 0 else { return 0 }
+        guard limit > 0 || record.base != nil else { return 0 }
         lastID += 1
         var record = record
         record.id = lastID
         records.append(record)
-        while records.count > Int(limit) { records.removeFirst() }
+        if record.base != nil { setAsideCount += 1 }
+        while records.count - setAsideCount > Int(limit), let oldest = records.first(where: { $0.base == nil }) {
+            if oldest.id == records[0].id { records.removeFirst() } else { remove(oldest.id) }
+        }
         return lastID
     }
 
     package subscript(_ id: UInt64) -> ConflictRecord? { records.first { $0.id == id } }
 
-    mutating func remove(_ id: UInt64) { records.removeAll { $0.id == id } }
+    /// The record of the changes that were set aside as this version.
+    func setAside(as version: VersionID) -> ConflictRecord? { records.first { $0.base != nil && $0.version == version } }
+
+    mutating func remove(_ id: UInt64) {
+        if self[id]?.base != nil { setAsideCount -= 1 }
+        records.removeAll { $0.id == id }
+    }
 
     /// Ascending, without repetition.
     var pinnedVersions: [VersionID] {
         var pinned: [VersionID] = []
-        for version in records.compactMap({ $0.losing?.version }).sorted() where pinned.last != version { pinned.append(version) }
+        let all: [VersionID] = records.compactMap { $0.losing?.version } + records.compactMap { $0.base }
+        for version in all.sorted() where pinned.last != version { pinned.append(version) }
         return pinned
     }
 }
@@ -118,6 +146,7 @@ extension ConflictRecord: XDRCodable {
         writer.write(time)
         writer.write(author)
         writer.write(losing)
+        if reason.setsAside { writer.write(base ?? version) }
     }
     package init(from reader: inout XDRReader) throws(XDRError) {
         id = try reader.uint64()
@@ -127,6 +156,7 @@ extension ConflictRecord: XDRCodable {
         time = try reader.value()
         author = try reader.string(limit: CommitInfo.authorBytes)
         losing = try reader.optional()
+        base = reason.setsAside ? try reader.value(VersionID.self) : nil
     }
 }
 
@@ -150,6 +180,9 @@ extension ConflictResolution: XDRCodable {
             writer.write(path != nil)
             if let path { writer.write(opaque: path) }
             writer.write(info)
+        case .apply(let info):
+            writer.write(UInt32(2))
+            writer.write(info)
         }
     }
     package init(from reader: inout XDRReader) throws(XDRError) {
@@ -157,6 +190,7 @@ extension ConflictResolution: XDRCodable {
         switch tag {
         case 0: self = .dismiss
         case 1: self = .restore(path: try reader.bool() ? Array(try reader.opaque(limit: 65_536)) : nil, try reader.value())
+        case 2: self = .apply(try reader.value())
         default: throw .badValue(what: "resolution of a conflict", value: UInt64(tag))
         }
     }

@@ -5,6 +5,7 @@ extension NamespaceState {
     /// no session takes it for what it saw before; the digest is that of the old version.
     mutating func rollback(to target: VersionID, _ info: CommitInfo, _ context: CommandContext) throws(NamespaceError) -> NamespaceReply {
         try Self.validate(info)
+        if let refusal = writers.refusal(of: info.claim) { throw refusal }
         let old = try tree(at: target)
         return try atomically { (state) throws(NamespaceError) in
             state.sealDirectChanges(context)
@@ -59,8 +60,10 @@ extension NamespaceState {
             conflictLog.remove(id)
             applyRetention(at: context.time)
             return .done
+        case .apply(let info): return try applySetAside(conflict, info, context)
         case .restore(let path, let info):
             try Self.validate(info)
+            if let refusal = writers.refusal(of: info.claim) { throw refusal }
             guard let losing = conflict.losing else { preconditionFailure("the log keeps conflicts in which something lost") }
             let source = try tree(at: losing.version)
             let target = path ?? conflict.path + Array(".conflict-\(losing.version)".utf8)

@@ -60,6 +60,9 @@ extension NamespaceState {
             let cause = version > self.version ? "there is no version \(version) yet" : "\(version) is no longer kept"
             throw NamespaceError(.noEntry, object: object, cause: cause, hint: "see `atoll volume history`")
         }
+        guard !history.isSetAside(version) else {
+            throw NamespaceError(.invalid, object: object, cause: "\(version) is set aside", hint: "apply it, or roll back to it, first")
+        }
         guard version != current else { return }
         let others = tags.all.count { $0.name != VersionTag.restoreName && $0.name != change.name }
         guard others < VersionTag.limit else {

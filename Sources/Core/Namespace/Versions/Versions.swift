@@ -2,8 +2,24 @@ package import Primitives
 
 /// Who made a commit, and why.
 package struct CommitInfo: Hashable, Sendable {
+    /// The raw values are wire numbers. They require feature level 16.
+    package struct Flags: OptionSet, Hashable, Sendable {
+        package let rawValue: UInt32
+        package init(rawValue: UInt32) { self.rawValue = rawValue }
+
+        /// If the session may not change the volume, its changes are set aside instead of refused.
+        package static var setsAside: Flags { Flags(rawValue: 2) }
+        /// The changes are those of a mount that has died. They are set aside if their `Footprint` has changed since their base.
+        package static var recovered: Flags { Flags(rawValue: 4) }
+        /// Of a version: it holds changes that were set aside, and has never been the latest.
+        static var isSetAside: Flags { Flags(rawValue: 8) }
+    }
+
     /// Refuse, with the paths, where anyone else changed what this commit changes.
     package var ifUnchanged: Bool
+    package var flags: Flags = []
+    /// The session's `ExclusiveWriter.claim`, or 0. Any other value requires feature level 16.
+    package var claim: UInt64 = 0
     package var session: UInt64
     /// Who, and from which region, as text; at most 256 bytes.
     package var author: String
@@ -27,16 +43,26 @@ extension CommitInfo {
 extension CommitInfo: XDRCodable {
     package static let authorBytes = 256
     package static let messageBytes = 4_096
+    /// Bits of the first word, beside `flags`.
+    private static let (ifUnchangedBit, claimBit) = (UInt32(1), UInt32(16))
+
     package func encode(to writer: inout XDRWriter) {
-        writer.write(ifUnchanged)
+        let own: UInt32 = (ifUnchanged ? Self.ifUnchangedBit : 0) | (claim == 0 ? 0 : Self.claimBit)
+        writer.write(flags.rawValue | own)
+        if claim != 0 { writer.write(claim) }
         writer.write(session)
         writer.write(author)
         writer.write(message)
     }
     package init(from reader: inout XDRReader) throws(XDRError) {
+        let word = try reader.uint32()
+        let hasClaim = word & Self.claimBit != 0
+        let claim: UInt64 = hasClaim ? try reader.uint64() : 0
+        guard word < 2 * Self.claimBit, hasClaim == (claim != 0) else { throw .badValue(what: "flags of a commit", value: UInt64(word)) }
         self.init(
-            ifUnchanged: try reader.bool(), session: try reader.uint64(), author: try reader.string(limit: Self.authorBytes),
+            ifUnchanged: word & Self.ifUnchangedBit != 0, session: try reader.uint64(), author: try reader.string(limit: Self.authorBytes),
             message: try reader.string(limit: Self.messageBytes))
+        (flags, self.claim) = (Flags(rawValue: word & ~(Self.ifUnchangedBit | Self.claimBit)), claim)
     }
 }
 
@@ -53,6 +79,9 @@ package struct VersionRecord: Sendable {
     /// Bytes of content that the commit brought.
     package let bytesAdded: UInt64
     package let tree: NamespaceTree
+
+    /// Only a reader that names this version may see it.
+    package var isSetAside: Bool { info.flags.contains(.isSetAside) }
 
     init(
         id: VersionID, time: WallTime, info: CommitInfo, digest: Digest, filesChanged: UInt64 = 0, bytesAdded: UInt64 = 0,
@@ -89,6 +118,7 @@ package struct VersionHistory: Sendable {
 
     package subscript(_ id: VersionID) -> VersionRecord? { position(of: id).map { versions[$0] } }
     package func contains(_ id: VersionID) -> Bool { position(of: id) != nil }
+    package func isSetAside(_ id: VersionID) -> Bool { position(of: id).map { versions[$0].isSetAside } ?? false }
 
     private func position(of id: VersionID) -> Int? {
         var low = 0

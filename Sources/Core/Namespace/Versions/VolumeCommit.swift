@@ -67,6 +67,9 @@ extension NamespaceState {
                 state.lastChange = min(max(state.lastChange, changes.highestChangeID), state.lastChange + (1 << 32))
             }
             let stamp = state.stamp(context)
+            if let reason = try state.reasonToSetAside(changes, info) {
+                return .committed(try state.setAside(changes, for: reason, info, stamp))
+            }
             var merge = VolumeMerge(state: state, changes: changes, stamp: stamp)
             let outcome = try merge.run()
             var refused = outcome.conflicts.map(\.path)

@@ -84,6 +84,10 @@ package enum NodeMutant: Hashable, Sendable {
     case restoredOnNewest
     /// A successor session takes a commit of unknown outcome for unpublished.
     case attemptForgotten
+    /// Recovered changes are committed like any others.
+    case recoveryUnchecked
+    /// A commit carries the current claim instead of its session's.
+    case formerWriterAdmitted
     /// The node reports every file of a mount as unchanged after a reload.
     case changesUnnoticed
     /// Reclaiming a lock reports success without transferring the lock.

@@ -302,6 +302,7 @@ extension NodeState {
                         cause: "a network file system has no commits or versions; every change is visible at once"))
             }
             if progress.session.mark?.isReplay != true || session.resume?.isRestored != true {
+                if operation.isChange, let version = session.volume?.version { try requireWriter(operation, session.context, on: version) }
                 try checkFileLimit(for: operation, session.context)
             }
         }

@@ -107,11 +107,19 @@ extension NodeState {
     // MARK: Holds
 
     func holdRequest(_ id: SessionID) -> HoldRequest? {
-        guard let resume = sessions[id]?.resume, let volume = sessions[id]?.volume else { return nil }
+        guard let session = sessions[id], let resume = session.resume, let volume = session.volume else { return nil }
         var versions = [resume.confirmed?.anchor ?? volume.origin.version]
         if let offered = resume.offered?.summary.anchor, offered != versions[0] { versions.append(offered) }
+        // A recovery compares the volume with the session's last commit.
+        if !volume.origin.ownVersions.isEmpty, !versions.contains(volume.version), keeps(volume.version, in: session.group) {
+            versions.append(volume.version)
+        }
         let acknowledged = ResumeState.logNumbers(ofCommit: resume.confirmed?.commit ?? 0).upperBound
         return HoldRequest(id: resume.id, key: resume.proposedKey, order: resume.sequence, versions: versions, acknowledged: acknowledged)
+    }
+
+    private func keeps(_ version: VersionID, in group: GroupID) -> Bool {
+        groups.with(group) { $0.machine.files?.namespace.history.contains(version) == true } == true
     }
 
     /// Runs every second. Renews the holds that differ from what their sessions need, or have used a quarter of their lease.

@@ -84,6 +84,7 @@ extension NodeState {
         case .prepareReload(let mode, let discard):
             try prepareReload(mode, discard: discard, session, &progress, into: &effects)
             return .session(try volumeStatus(session, operation))
+        case .changeWriter(let change): return .session(try changeWriter(change, session, &progress, into: &effects))
         case .reopen(let shown): return try reopen(shown, session)
         case .settle(let number): return try settleAttempt(number, session, &progress)
         case .checkpoint(let part): return .bytes(try checkpointPage(from: part, session, &progress, into: &effects).xdrBytes)

@@ -306,14 +306,18 @@ extension NodeState {
         guard let whole = raiseFloor(of: group) else { return state }
         let wanted = max(whole, version)
         // Of those that are kept, the first that is not older.
-        return state.asOf(state.history.versions.first { $0.id >= wanted }?.id ?? wanted)
+        return state.asOf(state.history.versions.first { $0.id >= wanted && !$0.isSetAside }?.id ?? wanted)
     }
 
     /// The newest complete version for readers. Unlike `wholeVersion`, it does not fall when a replica returns or a chunk decays: a read
     /// that needs a missing chunk then fails, where an older version would silently lack whole files.
     func readableVersion(of group: GroupID) -> VersionID? {
         guard let whole = wholeVersion(of: group, ignoringFills: true) else { return nil }
-        return groups.with(group) { max(whole, $0.lag.floor, $0.lag.joinedAt[settings.id] ?? whole) }
+        return groups.with(group) { hosted -> VersionID in
+            let version = max(whole, hosted.lag.floor, hosted.lag.joinedAt[settings.id] ?? whole)
+            // The next version has the files of the one before.
+            return hosted.machine.files?.namespace.history.isSetAside(version) == true ? VersionID(version.rawValue + 1) : version
+        }
     }
 
     /// Returns the readable version, and gives no later reader an older one.

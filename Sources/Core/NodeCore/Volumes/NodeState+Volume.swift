@@ -115,7 +115,8 @@ extension NodeState {
         case .resume(let step): return try performResume(step, session, &progress, into: &effects)
         case .clone, .batch, .readFiles, .sequenced, .mount: throw .failure(unexpected(operation))
         case .conflicts(let limit): return .conflicts(try latest(session, operation).conflictSummaries(limit: Int(min(limit, 10_000))))
-        case .resolveConflict(let index):
+        case .resolveConflict(let index, applies: true): return .receipt(try applySetAside(index, session, operation, &progress))
+        case .resolveConflict(let index, applies: false):
             _ = try proposeChange(.resolveConflict(id: index, .dismiss), session, operation, Step(.propose), &progress)
             return .done
         }
@@ -164,6 +165,9 @@ extension NodeState {
             readOnly: session.options.readOnly || session.options.version != nil, lag: lag(of: session.group))
         if session.options.keepsSnapshot { status.origin = volume.origin }
         (status.reloads, status.acceptsBatches, status.hasRoom) = (volume.reloads, true, hasRoom(session))
+        status.writer = groups.with(session.group) { $0.machine.files?.namespace.writers.current } ?? nil
+        // A client must not acknowledge changes that will be refused.
+        if writeRefusal(session, on: volume.version) != nil { status.hasRoom = false }
         status.wantsCheckpoint = wantsCheckpoint(session)
         status.acceptsMountSteps = volume.numbers != nil && supports(.mountSteps)
         return status

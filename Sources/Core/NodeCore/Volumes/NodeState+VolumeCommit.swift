@@ -101,8 +101,7 @@ extension NodeState {
         if message == CommitOptions.checkpointMessage || message == CommitInfo.checkpointMessage {
             message = supports(.importCheckpoints) ? CommitInfo.checkpointMessage : CommitOptions.checkpointMessage
         }
-        let info = CommitInfo(
-            ifUnchanged: options.ifUnchanged, session: session.id.rawValue, author: settings.region.name, message: message)
+        let info = try commitInfo(options, message: message, session)
         let (latest, time, leavesOutOpenFiles) = (latestTree(session), commandContext(session).time, progress.commit.leavesOutOpenFiles)
         let isLarge = isLargeChange(from: volume.base, to: volume.staged.tree)
         return try compute(.changeSet, isLarge: isLarge, &progress) { () -> Publication? in

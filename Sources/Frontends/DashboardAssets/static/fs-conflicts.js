@@ -1,4 +1,4 @@
-// The Conflicts tab of a volume: changes that lost to a later commit.
+// The Conflicts tab of a volume: changes that lost to a later commit, or were set aside.
 import { byId, el } from "./dom.js";
 import { confirmAction, emptyState } from "./feedback.js";
 import { formatBytes, formatCount } from "./format.js";
@@ -9,35 +9,48 @@ import { placeLink } from "./fs-place.js";
 
 const POLL_MS = 4000;
 const CONFLICTS_MAX = 500;
+const FETCHED_MAX = 2000;
 const COLUMNS = { Path: "fill name", "Losing content": "nowrap", Size: "number muted wide-only", Actions: "actions" };
 
 const area = new Area(byId("conflicts"));
 
-async function dismiss(index, path) {
-  const isDone = await confirmAction({
-    title: `Dismiss the conflict on ${toText(path)}?`,
-    text: "The current content stays as it is. If you need the losing content, download it first.",
-    label: "Dismiss",
-    action: () => writing((perform) => perform("resolve_conflict", { index })),
-  });
-  if (isDone && !byId("conflicts").hidden) area.reload();
+const DISMISS = {
+  label: "Dismiss",
+  operation: "resolve_conflict",
+  subject: "the conflict on",
+  text: "The current content stays as it is. If you need the losing content, download it first.",
+};
+const APPLY = {
+  label: "Apply",
+  operation: "apply_conflict",
+  subject: "the changes under",
+  text: "They are committed over the current files, also over newer ones. This can corrupt a database that has run since.",
+};
+
+function button({ label, operation, subject, text }, index, path) {
+  const title = `${label} ${subject} ${toText(path)}`;
+  async function onclick() {
+    const action = () => writing((perform) => perform(operation, { index }));
+    if ((await confirmAction({ title: `${title}?`, text, label, action })) && !byId("conflicts").hidden) area.reload();
+  }
+  return el("button", { type: "button", class: "quiet", "data-id": `${operation}-${index}`, "aria-label": title, onclick }, label);
 }
 
 function row(conflict) {
-  const { index, reason, losing_version: version, size } = conflict;
+  const { index, reason, losing_version: version, size, set_aside: isSetAside } = conflict;
   const path = fromField(conflict, "path");
-  const attributes = { type: "button", class: "quiet", "data-id": index, "aria-label": `Dismiss the conflict on ${toText(path)}` };
   return [
     [placeLink({ tab: "files", path, version: null }, {}, toText(path)), el("div", { class: "muted" }, reason)],
     // Version 0 means that the losing side has no content, as with a removal.
     version > 0 ? placeLink({ tab: "files", path, version }, {}, `View in v${version}`) : "None",
-    formatBytes(version > 0 ? size : null),
-    known.mayWrite && el("button", { ...attributes, onclick: () => dismiss(index, path) }, "Dismiss"),
+    formatBytes(version > 0 && !isSetAside ? size : null),
+    known.mayWrite && (isSetAside ? [APPLY, DISMISS] : [DISMISS]).map((choice) => button(choice, index, path)),
   ];
 }
 
 async function load(signal, draw) {
-  const { conflicts } = await reading(signal, (perform) => perform("conflicts", { limit: CONFLICTS_MAX + 1 }));
+  const { conflicts } = await reading(signal, (perform) => perform("conflicts", { limit: FETCHED_MAX }));
+  conflicts.sort((a, b) => Boolean(b.set_aside) - Boolean(a.set_aside));
   if (conflicts.length === 0) {
     const text = "When two commits change the same file, the later one wins. The losing content is listed here until you dismiss it.";
     return draw(emptyState("check", "No conflicts", text));

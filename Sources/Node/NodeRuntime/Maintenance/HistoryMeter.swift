@@ -32,9 +32,11 @@ actor HistoryMeter {
     private var lastSurvey: (survey: Survey, at: Instant)?
 
     func usage(of id: FilesystemID, _ state: NamespaceState) -> VolumeUsage {
-        VolumeUsage(
+        var usage = VolumeUsage(
             retention: Retention(state.settings), versions: UInt64(state.history.versions.count), liveBytes: state.statistics.allocated,
             historyBytes: historyBytes(of: id, state))
+        usage.setAside = UInt64(state.conflictLog.setAsideCount)
+        return usage
     }
 
     func estimate(_ rule: PruneRule, of id: FilesystemID, _ state: NamespaceState, at time: WallTime) -> PruneEstimate {

@@ -10,14 +10,14 @@ package enum HostScenario: String, CaseIterable, Sendable {
     case nfsFull = "nfs-full"
     case volumeQuota = "volume-quota"
     case nfsQuota = "nfs-quota"
-    case sigterm, sigkill
+    case sigterm, sigkill, takeover
 
     /// The scenario's share of `--operations`. Those that wait for commands, commits or restarts get fewer.
     var weight: Int {
         switch self {
         case .follow, .reload: 400
         case .passthrough: 60
-        case .turns, .stale, .volumeLocks, .unlinked: 1
+        case .turns, .stale, .volumeLocks, .unlinked, .takeover: 1
         case .rewrite, .replace, .names: 15
         case .append: 6
         case .nfsLocks, .claims: 6
@@ -44,6 +44,7 @@ package enum HostScenario: String, CaseIterable, Sendable {
         case .volumeQuota, .nfsQuota: try QuotaRounds(run, onVolume: self == .volumeQuota, isConstant: false).check()
         case .sigterm: try MountEndings(run).checkTermination()
         case .sigkill: try MountEndings(run).checkKills()
+        case .takeover: try ReturningHosts(run).check()
         }
     }
 }

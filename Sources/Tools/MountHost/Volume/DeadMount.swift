@@ -6,19 +6,19 @@ import FileAPI
 import LocalCluster
 import Primitives
 
-/// Publishes what a volume's mount has left.
+/// Commits what a volume's mount has left. The volume publishes it only if no other client has since changed the same directories.
 struct DeadMount {
     let left: Leftover
 
-    private struct Outcome: Sendable {
+    struct Outcome: Sendable {
         var receipt: CommitReceipt?
+        var setAside: ConflictSummary?
         /// What is lost, if anything is.
         var loss: String?
     }
 
     /// Commits the staged changes and removes the journal. If they may still be recoverable, it stays for another attempt.
-    /// Returns what has been lost, if anything.
-    func publish() async throws -> String? {
+    func publish() async throws -> Outcome {
         let (record, earlierLoss) = (left.record, left.unreportedLoss)
         record.restoreTrust()
         let tokenFile = record.tokenFile.flatMap { MountedVolume.isReadableFile($0) ? $0 : nil }
@@ -30,20 +30,29 @@ struct DeadMount {
             } catch {
                 let hasReachedCommit = left.journal?.isUsed == true
                 if failure == nil || hasReachedCommit { failure = self.failure(error, hasReachedCommit: hasReachedCommit) }
-                if let journal = left.journal, !journal.hasSavedChanges, !journal.hasUnsavedChanges { outcome = Outcome() }
+                if let journal = left.journal, !journal.hasSavedChanges, !journal.hasUnsavedChanges, record.claim == nil {
+                    outcome = Outcome()
+                }
                 if hasReachedCommit { break }
             }
         }
-        guard let outcome else { throw failure ?? CommandFailure("unmount", left.point.path, "its record names no node") }
+        guard var outcome else { throw failure ?? CommandFailure("unmount", left.point.path, "its record names no node") }
         left.remove()
         if let receipt = outcome.receipt, receipt.changes > 0 {
             Terminal.error("committed what the mount process had staged before it exited, as \(receipt.version)")
         }
-        return outcome.loss ?? earlierLoss.map { "had lost changes before that: \($0)" }
+        outcome.loss = outcome.loss ?? earlierLoss.map { "had lost changes before that: \($0)" }
+        return outcome
     }
 
     private func failure(_ error: any Error, hasReachedCommit: Bool) -> CommandFailure {
         let failure = (error as? FileFailure).map { CommandFailure($0) } ?? (error as? CommandFailure) ?? CommandFailure("", "", "\(error)")
+        if left.record.claim != nil, let journal = left.journal, !journal.hasSavedChanges, !journal.hasUnsavedChanges {
+            return CommandFailure(
+                "unmount", left.point.path,
+                "unmounted, but it may still be the exclusive writer of \(left.record.source): \(failure.cause)",
+                hint: Unmount.releaseHint)
+        }
         var (state, hint) = ("are still uncommitted", Unmount.recoveryHint)
         switch failure.code {
         case .timedOut?, .unavailable?: if hasReachedCommit { state = "may or may not be committed, and stay" }
@@ -59,25 +68,18 @@ struct DeadMount {
     }
 
     private func commit(through client: APIClient) async throws(FileFailure) -> Outcome {
-        guard let filesystem = FilesystemID(left.record.filesystem) else { return Outcome(loss: "its record names no volume") }
+        guard FilesystemID(left.record.filesystem) != nil else { return Outcome(loss: "its record names no volume") }
         let nodes = RegionNodes(client, region: left.record.region)
         let options = MountRun.sessionOptions(.volume)
         var outcome = Outcome()
         do throws(FileFailure) {
             let recovered = try await left.recover(
                 from: nodes.node(left.record.address), near: nodes.node(client.address), options: options)
+            outcome = try await settle(recovered, through: client, options: options, within: MountRun.lastCommit)
             if recovered.hasLoss {
                 outcome.loss =
                     "its session has ended: "
                     + (recovered.session == nil ? "uncommitted changes are lost" : "changes after its last sync are lost")
-            }
-            if let (node, status) = recovered.session {
-                let link = SessionEndpoint.Link(generation: 1, node: node, nodeID: try await node.identity(), session: status.session)
-                outcome.receipt = try await commit(
-                    SessionEndpoint(
-                        nodes, filesystem, options, link: link, status: status, timeoutPolicy: .fail(MountRun.lastCommit),
-                        spool: left.journal?.spool, journalFile: left.journal,
-                        delegate: MountSessionDelegate(clientName: left.record.clientName)))
             }
         } catch {
             await nodes.shutdown()
@@ -88,18 +90,46 @@ struct DeadMount {
         return outcome
     }
 
-    private func commit(_ endpoint: SessionEndpoint) async throws(FileFailure) -> CommitReceipt? {
+    /// Commits the recovered changes, which the volume publishes or sets aside. Then it releases the claim and removes the journal.
+    func settle(_ recovered: Leftover.Recovered, through client: APIClient, options: SessionOptions, within limit: Duration)
+        async throws(FileFailure) -> Outcome
+    {
+        let nodes = RegionNodes(client, region: left.record.region)
+        var (outcome, endpoint) = (Outcome(), SessionEndpoint?.none)
+        do throws(FileFailure) {
+            if let (former, status) = recovered.session {
+                let node = nodes.node(former.address)
+                let link = SessionEndpoint.Link(generation: 1, node: node, nodeID: try await node.identity(), session: status.session)
+                let adopted = SessionEndpoint(
+                    nodes, status.filesystem, left.withClaim(options), link: link, status: status, timeoutPolicy: .fail(limit),
+                    spool: left.journal?.spool, journalFile: left.journal,
+                    delegate: MountSessionDelegate(volume: left.record.filesystem, clientName: left.record.clientName))
+                endpoint = adopted
+                outcome = try await commit(adopted, within: limit)
+            }
+            try await left.record.exclusiveClaim?.release(through: nodes.candidates)
+        } catch {
+            await endpoint?.end(closes: false)
+            await nodes.shutdown()
+            throw error
+        }
+        // Before the hold is released, which has the commit's outcome.
+        left.remove()
+        await endpoint?.end()
+        await nodes.shutdown()
+        return outcome
+    }
+
+    private func commit(_ endpoint: SessionEndpoint, within limit: Duration) async throws(FileFailure) -> Outcome {
         await endpoint.maintainCheckpoint()
         do throws(FileFailure) {
-            let value = try await endpoint.perform(.commit(CommitOptions(message: "unmount")), within: MountRun.lastCommit)
-            // Before the hold is released, which has the commit's outcome.
-            left.remove()
-            await endpoint.end()
-            if case .receipt(let receipt) = value { return receipt }
-            return nil
+            guard case .receipt(let receipt) = try await endpoint.perform(.commit(CommitOptions(message: "unmount")), within: limit) else {
+                return Outcome()
+            }
+            return Outcome(receipt: receipt)
         } catch {
-            await endpoint.end(closes: false)
-            throw error
+            guard let conflict = endpoint.setAside, error == FileFailure.setAside(conflict) else { throw error }
+            return Outcome(setAside: conflict)
         }
     }
 }

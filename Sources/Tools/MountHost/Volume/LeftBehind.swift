@@ -9,13 +9,16 @@ import Primitives
 // A new mount takes over what the previous one at its mount point has left: a volume's staged changes, or a network file system's locks.
 
 extension MountRun {
+    /// How long a starting mount waits for each step of a recovery that needs a majority.
+    private static let recoveryBound = Duration.seconds(25)
+
     struct Inherited {
         let session: SessionID
         let node: RegionNodes.Node
         let leftover: Leftover
     }
 
-    /// Nil if nothing is left. It fails if something may be, and cannot be recovered now.
+    /// Nil if the mount starts on the current version. It fails if something may be, and cannot be recovered now.
     func leftBehind(_ found: FilesystemReport, _ options: SessionOptions, _ nodes: RegionNodes, _ connection: Connection) async throws
         -> Inherited?
     {
@@ -91,12 +94,7 @@ extension MountRun {
         do throws(FileFailure) {
             recovered = try await left.recover(from: nodes.node(address), near: nodes.node(connection.client.address), options: options)
         } catch {
-            guard let journal = left.journal, [.corrupt, .notFound, .ioError].contains(error.code) else {
-                throw CommandFailure(
-                    "mount", point.path,
-                    "the previous mount here may have left staged changes, which cannot be recovered now: \(error.cause)",
-                    hint: "try again, or use another mount point to start without them", isTemporary: CommandFailure(error).isTemporary)
-            }
+            guard let journal = left.journal, [.corrupt, .notFound, .ioError].contains(error.code) else { throw unrecovered(error) }
             Terminal.error("warning: cannot recover the changes in \(Terminal.escaped(journal.path)): \(Terminal.escaped(error.cause))")
             return nil
         }
@@ -106,8 +104,8 @@ extension MountRun {
                     + (left.journal == nil ? "any uncommitted changes are lost" : "the changes after its last sync are lost"))
         }
         if let loss = left.unreportedLoss { Terminal.error("warning: the previous mount here had lost changes: \(Terminal.escaped(loss))") }
-        guard let (node, status) = recovered.session else {
-            left.remove()
+        guard let (node, status) = recovered.session, try await canContinue(status.session, of: left, on: node) else {
+            try await settle(recovered, of: left, options, connection)
             return nil
         }
         let changes = "\(status.staged) staged \(status.staged == 1 ? "change" : "changes")"
@@ -119,6 +117,44 @@ extension MountRun {
         }
         Terminal.error("recovered \(changes) that the previous mount here had not committed")
         return Inherited(session: status.session, node: node, leftover: left)
+    }
+
+    /// Whether this mount can go on in the previous one's session. That must show the current version, as a leader confirms it:
+    /// otherwise programs would read old files, and write them back.
+    private func canContinue(_ session: SessionID, of left: Leftover, on node: RegionNodes.Node) async throws -> Bool {
+        guard left.record.claim == nil, !settings.isExclusive else { return false }
+        let value: FileValue
+        do throws(FileFailure) {
+            let catchUp = FileOperation.resume(.prepareReload(.latest, discard: true))
+            value = try await node.client.perform(catchUp, session: session, within: Self.recoveryBound).outcome.value
+        } catch {
+            // A node below feature level 7 does not know the request.
+            guard error.code == .invalid else { throw unrecovered(error) }
+            return false
+        }
+        guard case .session(let status) = value else { return false }
+        return status.writer == nil && status.latest == status.version && status.origin?.ownVersions.isEmpty ?? true
+    }
+
+    private func settle(_ recovered: Leftover.Recovered, of left: Leftover, _ options: SessionOptions, _ connection: Connection)
+        async throws
+    {
+        let outcome: DeadMount.Outcome
+        do throws(FileFailure) {
+            outcome = try await DeadMount(left: left).settle(
+                recovered, through: connection.client, options: options, within: Self.recoveryBound)
+        } catch { throw unrecovered(error) }
+        if outcome.setAside != nil {
+            Terminal.error("warning: the volume's current version does not have the changes of the previous mount here")
+        } else if let receipt = outcome.receipt, receipt.changes > 0 {
+            Terminal.error("recovered the changes that the previous mount here had not committed, as \(receipt.version)")
+        }
+    }
+
+    private func unrecovered(_ error: FileFailure) -> CommandFailure {
+        CommandFailure(
+            "mount", point.path, "the previous mount here may have left staged changes, which cannot be recovered now: \(error.cause)",
+            hint: "try again, or use another mount point to start without them", isTemporary: CommandFailure(error).isTemporary)
     }
 
     /// The address of the previous mount's node. Nil if this mount uses HTTPS and that node has no known HTTPS address.

@@ -38,6 +38,14 @@ struct Leftover {
 
     static func exists(at point: MountPoint) -> Bool {
         !EndedRecord.all(at: point).isEmpty || !MountJournals.abandoned(at: point).isEmpty || !MountJournals.unidentified(at: point).isEmpty
+            || MountJournals.hasClaim(at: point)
+    }
+
+    /// Its changes are committed under the claim of the mount that made them.
+    func withClaim(_ options: SessionOptions) -> SessionOptions {
+        var options = options
+        options.claim = record.claim ?? 0
+        return options
     }
 
     /// A loss that the mount knew of and had not reported. A failure at its end includes that, and is reported by itself.
@@ -77,7 +85,7 @@ struct Leftover {
         }
         var recovered = Recovered(hasLoss: live == nil && journal?.hasUnsavedChanges ?? true)
         if let filesystem = FilesystemID(record.filesystem),
-            let session = try await journal?.rebuildSession(on: near, of: filesystem, options: options)
+            let session = try await journal?.rebuildSession(on: near, of: filesystem, options: withClaim(options))
         {
             recovered.session = (near, try await near.closeFiles(of: try await near.status(of: session)))
         }

@@ -95,6 +95,9 @@ package enum MountJournals {
         }
     }
 
+    /// Whether a mount that has ended there may still be an exclusive writer.
+    static func hasClaim(at point: MountPoint) -> Bool { ended(at: point).contains { $0.record.claim != nil } }
+
     /// The journals with changes whose record cannot be read, so that no mount can recover them.
     package static func unidentified(at point: MountPoint? = nil) -> [String] {
         paths(at: point).filter { path in
@@ -121,8 +124,8 @@ package enum MountJournals {
     }
 
     private static func removeEmpty() {
-        for (path, _) in ended(at: nil) where time(nil) - modified(path) > emptyLifetime && JournalFile.changes(at: path) == (false, false)
-        {
+        for (path, record) in ended(at: nil) where time(nil) - modified(path) > emptyLifetime && record.claim == nil {
+            guard JournalFile.changes(at: path) == (false, false) else { continue }
             // While a mount's record names it, its absence would count as a loss.
             guard !EndedRecord.all(at: nil).contains(where: { $0.names(journal: path) }) else { continue }
             (try? JournalFile(at: path, spoolLimit: 0, checksum: CRC64.checksum))?.remove()

@@ -190,10 +190,12 @@ package enum VolumeSessionCommands {
         Terminal.line("This session reads \(reads); the newest known here is \(status.latest).")
         Terminal.line(
             status.staged == 0 ? "Nothing is staged." : "\(status.staged) \(status.staged == 1 ? "change is" : "changes are") staged.")
+        if let writer = status.writer { Terminal.line("Its exclusive writer is \(Terminal.escaped(writer.name)).") }
         if let usage {
             let history = "\(Show.bytes(usage.historyBytes)) in \(RetentionText.versions(usage.versions))"
             Terminal.line("Live data: \(Show.bytes(usage.liveBytes)). History: \(history).")
             Terminal.line("It keeps \(usage.retention.summary).")
+            if usage.setAside > 0 { Terminal.line("Some changes are set aside; see `atoll volume conflicts`.") }
         }
         var table = Table("Region", ">Has", ">Lag s", ">Commits", ">Bytes", "Reachable")
         for region in status.lag {

@@ -25,11 +25,11 @@ struct CheckMount: AsyncParsableCommand {
 
             With --hosts, it runs scenarios with several mounts on a cluster of two regions, and reads by read, pread, mmap, sendfile, \
             splice, copy_file_range and O_DIRECT. On a volume, they check mounts that move to new versions (follow, reload, passthrough), \
-            two writers (turns, stale, volume-locks, unlinked), and the recovery of synced writes (sigterm, sigkill). On a network file system, they \
-            check opens and locks (rewrite, append, replace), opens by cached names (names), and node restarts under a lock (nfs-locks) or \
-            during races for names (claims). On both, they check writes at a constant quota (volume-full, nfs-full) and at a changing one \
-            (volume-quota, nfs-quota). The scenarios share --operations, and each runs a few rounds at least. --faults restarts nodes \
-            during all of them except sigterm and sigkill.
+            two writers (turns, stale, volume-locks, unlinked), the recovery of synced writes (sigterm, sigkill), and hosts that return \
+            after they were replaced (takeover). On a network file system, they check opens and locks (rewrite, append, replace), opens \
+            by cached names (names), and node restarts under a lock (nfs-locks) or during races for names (claims). On both, they check \
+            writes at a constant quota (volume-full, nfs-full) and at a changing one (volume-quota, nfs-quota). The scenarios share \
+            --operations, and each runs a few rounds at least. --faults restarts nodes during all of them except sigterm, sigkill and takeover.
             """)
 
     private static let defaultProcesses = 2

@@ -53,6 +53,7 @@ struct MountVerb: AsyncParsableCommand {
     @Option(help: ArgumentHelp("How long to cache names and attributes (default 3; for volumes, until a reload).", valueName: "seconds"))
     var attributeCache: Double?
     @OptionGroup var locks: VolumeLockOptions
+    @OptionGroup var writer: WriterOptions
     @Option(help: ArgumentHelp("Log each request to this file, one per line.", valueName: "file"))
     var accessLog: String?
     @Option(help: ArgumentHelp("Record operations to this trace file, for `atoll compare --trace`.", valueName: "file"))
@@ -97,6 +98,9 @@ struct MountVerb: AsyncParsableCommand {
         guard !warm || follow != nil else { throw ValidationError("--warm requires --follow; for other mounts, use `atoll volume warm`") }
         guard !passthrough || kind == .volume && (readOnly || at != nil || follow != nil) else {
             throw ValidationError("--passthrough is for volumes, and requires --read-only, --at or --follow")
+        }
+        guard !writer.exclusive || kind == .volume && !readOnly && at == nil && follow == nil else {
+            throw ValidationError("--exclusive is for writable mounts of volumes")
         }
         guard kind == .volume || !locks.refuseLocks else { throw ValidationError("--refuse-locks is for volumes") }
     }
@@ -154,6 +158,7 @@ struct MountVerb: AsyncParsableCommand {
         (settings.usesPassthrough, settings.warms) = (passthrough, warm)
         (settings.readOnly, settings.at, settings.subPath) = (readOnly || follow != nil, at, subPath)
         (settings.follows, settings.followedTag, settings.group) = (follow != nil, follow == Self.everyVersion ? nil : follow, group)
+        (settings.isExclusive, settings.takesOver) = (writer.exclusive, writer.takeOver)
         (settings.commitEvery, settings.attributeCache) = (commitEvery, attributeCache)
         (settings.localLocks, settings.refuseLocks) = (locks.localLocks, locks.refuseLocks)
         (settings.accessLog, settings.record, settings.clientName) = (accessLog, record, clientName)

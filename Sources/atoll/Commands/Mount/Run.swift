@@ -34,6 +34,7 @@ struct Run: AsyncParsableCommand {
     @Flag(help: "For the read-only volumes: cache whole files, which the kernel reads directly, as with `atoll mount --passthrough`.")
     var passthrough = false
     @OptionGroup var locks: VolumeLockOptions
+    @OptionGroup var writer: WriterOptions
     @Option(
         help: ArgumentHelp(
             "With a single --mount: record operations to this trace file, for `atoll compare --trace`.", valueName: "file"))
@@ -67,6 +68,9 @@ struct Run: AsyncParsableCommand {
             throw ValidationError(
                 "--passthrough applies to volumes that are mounted with :ro, :follow or @VERSION, and no --mount names one")
         }
+        guard !writer.exclusive || mount.contains(where: { $0.isVolume && !$0.isReadOnlyVolume }) else {
+            throw ValidationError("--exclusive applies to writable volumes, and no --mount names one")
+        }
         guard record == nil || mount.count == 1 else {
             throw ValidationError("--record requires exactly one --mount: a trace covers one file system")
         }
@@ -82,6 +86,7 @@ struct Run: AsyncParsableCommand {
     private func settings(for mount: RunMount) throws -> MountSettings {
         var words = [mount.source, mount.path, "-e", scope.name, "--workspace", "default"] + mount.words + cache.words
         if mount.isVolume { words += locks.words }
+        if mount.isVolume, !mount.isReadOnlyVolume { words += writer.words }
         if passthrough, mount.isReadOnlyVolume { words.append("--passthrough") }
         if let region { words += ["--region", region] }
         if let record { words += ["--record", record] }

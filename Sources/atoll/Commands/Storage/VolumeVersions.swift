@@ -182,28 +182,19 @@ struct VolumeRollback: AsyncParsableCommand {
 
 struct VolumeConflicts: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "conflicts", abstract: "List file versions that lost a write conflict; --resolve N discards one.")
+        commandName: "conflicts", abstract: "List file versions that lost a write conflict, and changes that were set aside.")
     @Argument(help: Volume.nameHelp, transform: Volume.name) var name: String
     @Option(help: "Discard the conflict with this number.") var resolve: UInt64?
-    @Option(help: "Maximum number of conflicts to list, 1 to 10,000.") var limit: UInt32 = 1_000
+    @Option(help: "Commit the changes that were set aside under this number. They overwrite newer files.") var apply: UInt64?
+    @Option(help: "Maximum number of conflicts to list, 1 to 10,000.") var limit: UInt32 = 2_000
     @OptionGroup var target: TargetOptions
     @OptionGroup var output: OutputOptions
+    func validate() throws {
+        guard resolve == nil || apply == nil else { throw ValidationError("--resolve and --apply exclude each other") }
+    }
     func run() async throws {
         let verb = target.subcommand(.volume, "conflicts")
-        try await verb.session(on: name, readOnly: resolve == nil) { files in
-            if let resolve {
-                try await files.perform(.resolveConflict(index: resolve))
-                return Terminal.line("Conflict \(resolve) is resolved.")
-            }
-            guard case .conflicts(let conflicts) = try await files.perform(.conflicts(limit: limit)).value else { return }
-            guard !output.json else { return Show.json("conflicts", conflicts) }
-            var table = Table(">Number", "Path", "Reason", ">Losing version", ">Size")
-            for conflict in conflicts {
-                table.add(
-                    "\(conflict.index)", conflict.path.description, conflict.reason, "\(conflict.losingVersion)",
-                    Show.bytes(conflict.size))
-            }
-            table.show()
-        }
+        guard let index = resolve ?? apply else { return try await verb.listConflicts(name, limit: limit, json: output.json) }
+        try await verb.resolveConflict(name, index, applying: apply != nil, json: output.json)
     }
 }

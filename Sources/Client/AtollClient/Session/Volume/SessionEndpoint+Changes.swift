@@ -176,7 +176,7 @@ extension SessionEndpoint {
                 return reply
             case .failure(let failure):
                 delegate.refused(operation, failure, node: link.node.address)
-                reportFullDisk(failure)
+                explainRefusal(failure)
                 throw failure
             }
         }

@@ -97,6 +97,9 @@ extension SessionEndpoint {
         try state.withLock { state throws(FileFailure) in
             guard state.isPresent(link) else { throw Self.cancelled(operation) }
             note(&state, outcome.value)
+            if case .receipt(let receipt) = outcome.value, let conflict = receipt.conflicts.last(where: \.isSetAside) {
+                state.volume.setAside = conflict
+            }
         }
         return outcome.value
     }
@@ -144,7 +147,7 @@ extension SessionEndpoint {
         let operation = FileOperation.commit(asked)
         var options = asked
         // Syncing the open files instead makes the published tree a function of the journal.
-        options.leavesOutOpenFiles = true
+        (options.leavesOutOpenFiles, options.setsAside) = (true, true)
         if !asked.leavesOutOpenFiles { try await syncOpenFiles() }
         let receipt = try await withSession(operation, until: end) { () async throws(FileFailure) -> CommitReceipt in
             var mayRetry = true
@@ -163,6 +166,7 @@ extension SessionEndpoint {
                 }
             }
         }
+        if reportsLoss, let setAside { throw .setAside(setAside) }
         guard let earlier else { return receipt }
         var merged = receipt.changes == 0 ? earlier : receipt
         if receipt.changes > 0 { merged.conflicts = earlier.conflicts + receipt.conflicts }
@@ -185,11 +189,13 @@ extension SessionEndpoint {
     {
         if let found = try await settleAttempt(link, end) { earlier = found }
         if state.withLock({ $0.volume.journal.attempt != nil || $0.volume.wantsCheckpoint }) { try await takeCheckpoint(link, end) }
+        var options = options
+        options.isRecovered = state.withLock { $0.volume.isRecovered }
         let value = try await send(.commit(options), link, until: end) { state, number, time in
             if state.volume.isResumable { state.volume.journal.beginAttempt(number, at: time) }
         } note: { state, value in
             state.volume.hasStaged = state.files.values.contains { !$0.unflushed.isEmpty }
-            state.volume.hasSynced = false
+            (state.volume.hasSynced, state.volume.isRecovered) = (false, false)
             if case .receipt(let receipt) = value, receipt.changes == 0 { state.volume.journal.dropAttempt() }
         }
         guard case .receipt(let receipt) = value else { throw Self.unexpectedReply(.commit(options)) }

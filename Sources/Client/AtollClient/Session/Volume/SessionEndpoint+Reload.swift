@@ -102,6 +102,7 @@ extension SessionEndpoint {
             state.volume.follow(status)
             state.volume.plainVersion = state.files.isEmpty ? status.version : nil
             (state.volume.hasStaged, state.volume.loss, state.volume.lostView) = (false, nil, nil)
+            (state.volume.isRecovered, state.volume.setAside) = (false, nil)
         }
         _ = try? await saveJournal()
         return status

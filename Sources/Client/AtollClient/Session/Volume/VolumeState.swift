@@ -32,6 +32,10 @@ struct VolumeState: Sendable {
     /// A caller was promised that staged changes survive, so `JournalFile` must follow the journal until they are published.
     var hasSynced = false
     var isAdopted = false
+    /// The staged changes include those of a client that has died, so the next commit must not overwrite newer work.
+    var isRecovered = false
+    /// The volume has set the session's changes aside. The node refuses further ones, and commits fail, until a reload.
+    var setAside: ConflictSummary?
     /// Changes in flight whose callers have given up.
     var abandoned = 0
     /// Those of them that may change names.
