@@ -69,3 +69,27 @@ def test_a_reload_shows_each_directory_under_its_own_number(cluster, volume, hos
     assert files_in(point) == {"out/old": b"old", "tmp/data": b"data", "result": b"old", "log": b"theirs"}
     for name in ("out", "tmp"):
         assert (point / name).stat().st_ino == (other / name).stat().st_ino
+
+
+def test_chmod_in_a_mount_that_has_not_reloaded_restores_nothing(cluster, volume):
+    volume.put({"model": b"old", "deleted": b"private"})
+    stale, current = volume.mount(*MANUAL), volume.mount(*MANUAL)
+    (current / "new").write_bytes(b"new")
+    (current / "new").rename(current / "model")
+    (current / "deleted").unlink()
+    cluster.cli("unmount", current)
+    for path in [stale, *stale.iterdir()]:
+        path.chmod(0o770)
+    assert cluster.cli("unmount", stale).stderr == ""
+    assert volume.published() == {"model": b"new"}
+
+
+def test_directories_that_are_renamed_to_one_name_keep_their_files(cluster, volume):
+    volume.put({"a/shard-a": b"a", "b/shard-b": b"b"})
+    points = {name: volume.mount(*MANUAL) for name in "ab"}
+    for name, point in points.items():
+        (point / name).rename(point / "out")
+        cluster.cli("volume", "commit", point)
+    assert "/out" in cluster.cli("unmount", points["b"]).stderr
+    assert volume.published() == {"out/shard-b": b"b", "out.conflict-v2/shard-a": b"a"}
+    assert len(volume.handle.conflicts()) == 1

@@ -18,7 +18,12 @@ import Testing
         volume.hold([volume.version], pruningAt: nil)
     }
 
-    private func session(_ seed: UInt64) -> Session { Session(volume, "s\(seed)", seed: seed, incremental: true) }
+    private func session(_ seed: UInt64) -> Session {
+        var session = Session(volume, "s\(seed)", seed: seed, incremental: true)
+        session.form = .separating
+        return session
+    }
+
     private func listing(_ tree: NamespaceTree) -> String { "\(NamespaceMergeTests.listing(tree))" }
 
     private mutating func apply(_ operation: NamespaceOperation) throws -> NamespaceReply {

@@ -11,7 +11,7 @@ import Testing
         var published = PublishedObjects()
         var own: [VersionID] = []
         var writer: NamespaceMergeTests.Writer
-        let form: VolumeChanges.Form
+        var form: VolumeChanges.Form
 
         init(_ volume: NamespaceState, _ name: String, seed: UInt64, on tree: NamespaceTree? = nil, incremental: Bool = false) {
             form = incremental ? .incremental : .original
@@ -23,7 +23,7 @@ import Testing
 
         mutating func change(_ times: Int, _ now: inout Int64) {
             // Enough new objects for the first commit to be recorded without a row for each.
-            if form == .incremental, writer.count == 0 { for index in 0..<16 { put("\(writer.name)-\(index)", "", now) } }
+            if form != .original, writer.count == 0 { for index in 0..<16 { put("\(writer.name)-\(index)", "", now) } }
             for _ in 0..<times {
                 now += 1
                 writer.change(&staged, now)
@@ -81,9 +81,10 @@ import Testing
 
     /// Three sessions work on the same few names and never reload. What one has written since its last commit is in the volume after the
     /// next, and what it displaces of the others' newer work is in a conflict.
-    @Test(arguments: 0..<500) func nothingIsLostSilently(seed: UInt64) throws {
+    @Test(arguments: 0..<800) func nothingIsLostSilently(seed: UInt64) throws {
         var (volume, now) = (empty(seed), Int64(0))
         var sessions = ["x", "y", "z"].enumerated().map { Session(volume, $1, seed: seed * 3 + UInt64($0), incremental: seed >= 200) }
+        for index in sessions.indices where seed >= 500 { sessions[index].form = .separating }
         for round in 0..<18 {
             let index = round % 3
             let seen = NamespaceMergeTests.tokens(sessions[index].base)

@@ -6,6 +6,7 @@ import LocalCluster
 package enum Unmount {
     package static let recoveryHint =
         "as the user who mounted it, run `atoll unmount` or remount it at the same mount point to recover the staged changes"
+    private static let conflictsShown = 20
     static let releaseHint = "when the cluster is reachable, run `atoll unmount` again or remount it at the same mount point"
 
     /// `lazy` detaches the mount even if files are open.
@@ -14,7 +15,7 @@ package enum Unmount {
         KilledMount.release(record)
         // The mount removes its log when it ends.
         let log = record == nil ? nil : FileHandle(forReadingAtPath: MountRecord.base(point) + ".log")
-        defer { repeatWriteWarning(from: log) }
+        defer { repeatWarnings(from: log) }
         guard let there = point.mounted else {
             // The mount's process may be on its way out, and what it has to say is not to be lost.
             guard let record else {
@@ -58,7 +59,7 @@ package enum Unmount {
 
     private static func unmount(_ point: MountPoint, of process: MountProcess, lazy: Bool, force: Bool = false) async throws {
         let log = FileHandle(forReadingAtPath: process.base + ".log")
-        defer { repeatWriteWarning(from: log) }
+        defer { repeatWarnings(from: log) }
         try detach(point, lazily: lazy, force: force)
         // A forced unmount aborts the connection, which ends the file system at every path.
         guard force || !process.isMounted else { return }
@@ -92,10 +93,14 @@ package enum Unmount {
         }
     }
 
-    private static func repeatWriteWarning(from log: FileHandle?) {
+    /// Only its log has what a mount in the background reported: the conflicts of its commits, and a failed write.
+    private static func repeatWarnings(from log: FileHandle?) {
         guard let log, let end = try? log.seekToEnd() else { return }
-        try? log.seek(toOffset: end - min(end, 64 << 10))
+        try? log.seek(toOffset: end - min(end, 16 << 20))
         let lines = String(decoding: (try? log.readToEnd()) ?? Data(), as: UTF8.self).split(separator: "\n")
+        let conflicts = lines.filter { $0.hasPrefix(MountNotice.conflict.rawValue) }
+        if conflicts.count > conflictsShown { Terminal.error("warning: \(conflicts.count) commits had conflicts; the last ones follow") }
+        for line in conflicts.suffix(conflictsShown) { Terminal.error(String(line)) }
         if let line = lines.last(where: { $0.hasPrefix(MountRun.writeWarning) }) { Terminal.error(String(line)) }
     }
 

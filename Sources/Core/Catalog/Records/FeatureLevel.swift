@@ -79,6 +79,8 @@ package struct FeatureLevel: Hashable, Comparable, Sendable, CustomStringConvert
 
     /// Exclusive writers of volumes, and commits whose changes are set aside instead of published.
     package static let fencing = FeatureLevel(16)
+    /// Volume commits that merge a file's content and each of its attributes separately.
+    package static let separateMerges = FeatureLevel(16)
 
     /// The level of a node that declares none: that of the first release.
     package static let baseline = FeatureLevel(4)

@@ -27,6 +27,8 @@ package enum ConflictReason: UInt32, Sendable, Hashable, CaseIterable {
     case outdated = 11
     /// Changes were set aside, because another mount is or was the exclusive writer. Requires feature level 16.
     case fenced = 12
+    /// Both gave the name to something; the earlier commit's directory has moved to a free name. Requires feature level 16.
+    case directoryMoved = 13
 
     var setsAside: Bool { self == .outdated || self == .fenced }
 
@@ -42,6 +44,7 @@ package enum ConflictReason: UInt32, Sendable, Hashable, CaseIterable {
         case .directoryCycle: "not moved because another commit moved its new parent into it"
         case .contentGone: "not restored because its content is no longer retained"
         case .removedAfterRename: "removed under its old name; kept under the new name from another commit"
+        case .directoryMoved: "both commits used this name; the earlier one's directory is now beside it, as NAME.conflict-vN"
         case .outdated: "set aside: recovered after others had changed the same directories"
         case .fenced: "set aside: another mount had become the exclusive writer"
         }

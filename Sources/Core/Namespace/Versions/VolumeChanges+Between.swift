@@ -11,7 +11,7 @@ extension VolumeChanges {
     static func between(
         base: NamespaceTree, staged: NamespaceTree, version: VersionID, form: Form = .original, isPublished: (InodeID) -> Bool
     ) -> VolumeChanges {
-        var builder = ChangeBuilder(base: base, staged: staged)
+        var builder = ChangeBuilder(base: base, staged: staged, separates: form.separates)
         for difference in staged.records.differences(from: base.records) { builder.take(difference) }
         builder.finishInode()
         var changes = VolumeChanges(
@@ -26,6 +26,7 @@ extension VolumeChanges {
 private struct ChangeBuilder {
     let base: NamespaceTree
     let staged: NamespaceTree
+    let separates: Bool
     var entries: [EntryChange] = []
     var inodes: [InodeChange] = []
     var times: [SessionTimes] = []
@@ -36,7 +37,8 @@ private struct ChangeBuilder {
     private var contentDiffers = false
     private var xattrsDiffer = false
 
-    init(base: NamespaceTree, staged: NamespaceTree) {
+    init(base: NamespaceTree, staged: NamespaceTree, separates: Bool) {
+        self.separates = separates
         self.base = base
         self.staged = staged
     }
@@ -86,6 +88,19 @@ private struct ChangeBuilder {
                 names: inode.isDirectory ? [] : staged.names(of: id),
                 content: holdsContent && (isNew || contentDiffers || before?.size != inode.size) ? staged.content(of: id, inode) : nil,
                 xattrs: isNew || xattrsDiffer ? staged.xattrs(of: id) : nil))
+        if separates, let before { inodes[inodes.count - 1].unchanged = aspects(of: inode, equalTo: before) }
+    }
+
+    private func aspects(of inode: Inode, equalTo before: Inode) -> InodeChange.Aspects {
+        var equal: InodeChange.Aspects = []
+        if inode.isDirectory || !contentDiffers && inode.size == before.size { equal.insert(.content) }
+        if !xattrsDiffer { equal.insert(.xattrs) }
+        if inode.mode == before.mode { equal.insert(.mode) }
+        if inode.owner == before.owner { equal.insert(.owner) }
+        if inode.group == before.group { equal.insert(.group) }
+        if inode.accessed == before.accessed { equal.insert(.accessed) }
+        if inode.modified == before.modified { equal.insert(.modified) }
+        return equal
     }
 
     /// The directories of the base in which names changed or changed files lie, and all above them.

@@ -18,10 +18,14 @@ package struct VolumeChanges: Hashable, Sendable {
         /// As the last two, and a rename leaves the hard links that another commit has added. They require feature level 13.
         case keepingLinks = 4
         case conditionalKeepingLinks = 5
+        /// As the last two, with `InodeChange.unchanged`. A directory that loses its name keeps its files. They require feature level 16.
+        case separating = 6
+        case conditionalSeparating = 7
 
         package var isIncremental: Bool { self != .original }
-        var isConditional: Bool { self == .conditional || self == .conditionalKeepingLinks }
-        var keepsLinks: Bool { self == .keepingLinks || self == .conditionalKeepingLinks }
+        var isConditional: Bool { self == .conditional || self == .conditionalKeepingLinks || self == .conditionalSeparating }
+        var keepsLinks: Bool { self == .keepingLinks || self == .conditionalKeepingLinks || separates }
+        var separates: Bool { self == .separating || self == .conditionalSeparating }
     }
 
     package var form = Form.original
@@ -80,6 +84,21 @@ package struct InodeChange: Hashable, Sendable {
     package var content: FileContent?
     /// All extended attributes; nil where they are those of the base.
     package var xattrs: [Xattr]?
+    /// What the session has left as it was in the base. The merge leaves that as the volume has it.
+    var unchanged: Aspects = []
+
+    /// The raw values are wire numbers.
+    struct Aspects: OptionSet, Hashable, Sendable {
+        let rawValue: UInt32
+
+        static var content: Aspects { Aspects(rawValue: 2) }
+        static var xattrs: Aspects { Aspects(rawValue: 4) }
+        static var mode: Aspects { Aspects(rawValue: 8) }
+        static var owner: Aspects { Aspects(rawValue: 16) }
+        static var group: Aspects { Aspects(rawValue: 32) }
+        static var accessed: Aspects { Aspects(rawValue: 64) }
+        static var modified: Aspects { Aspects(rawValue: 128) }
+    }
 
     package struct Fingerprint: Hashable, Sendable {
         package var editID: UInt64
@@ -157,7 +176,7 @@ extension InodeChange: XDRCodable {
     package func encode(to writer: inout XDRWriter) {
         writer.write(id)
         writer.write(inode)
-        writer.write(base != nil)
+        writer.write(base == nil ? 0 : 1 | unchanged.rawValue)
         if let base {
             writer.write(base.editID)
             writer.write(base.links)
@@ -170,7 +189,10 @@ extension InodeChange: XDRCodable {
     package init(from reader: inout XDRReader) throws(XDRError) {
         id = try reader.value()
         inode = try reader.value()
-        base = try reader.bool() ? Fingerprint(editID: try reader.uint64(), links: try reader.uint32()) : nil
+        let word = try reader.uint32()
+        guard word == 0 || word & 1 == 1 && word < 256 else { throw .badValue(what: "base of an inode change", value: UInt64(word)) }
+        base = word != 0 ? Fingerprint(editID: try reader.uint64(), links: try reader.uint32()) : nil
+        unchanged = Aspects(rawValue: word & ~1)
         names = try reader.array()
         content = try reader.optional()
         xattrs = try reader.bool() ? try reader.array(limit: NamespaceLimits.xattrs) : nil

@@ -72,7 +72,7 @@ extension NamespaceState {
             }
             var merge = VolumeMerge(state: state, changes: changes, stamp: stamp)
             let outcome = try merge.run()
-            var refused = outcome.conflicts.map(\.path)
+            var refused = outcome.conflicts.map(\.path) + merge.overlaps
             if changes.form.isConditional {
                 let known = Set(refused)
                 refused += merge.lostNames.filter { !known.contains($0) }

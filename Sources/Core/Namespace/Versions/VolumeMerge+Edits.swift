@@ -49,13 +49,21 @@ extension VolumeMerge {
         for change in changes.inodes where !change.id.isProvisional {
             let id = change.id
             guard let inode = state.tree.inode(id) else {
-                if change.isEdit, !change.inode.isDirectory { try bringBack(change) }
+                guard change.isEdit, !change.inode.isDirectory else { continue }
+                if isWritten(change) { try bringBack(change) } else { overlaps += change.names.prefix(1).map(path(of:)) }
                 continue
             }
             if restored[id.rawValue] != nil { continue }
             if change.isEdit { edit(change, inode) }
         }
         try bringBackDisplaced()
+    }
+
+    /// Whether a file that another commit has removed must come back. A new time may mean that the same bytes were written again, which
+    /// is worth a free name.
+    private func isWritten(_ change: InodeChange) -> Bool {
+        guard change.unchanged.contains(.content) else { return true }
+        return !change.unchanged.contains(.modified) && change.names.allSatisfy { state.tree.entry(resolve($0.directory), $0.name) == nil }
     }
 
     /// What came back may have taken its name from another file that the session changed and that someone else had put there: that
@@ -70,22 +78,34 @@ extension VolumeMerge {
     private mutating func edit(_ change: InodeChange, _ current: Inode) {
         var inode = current
         let lost = current.editID != change.base?.editID
-        if lost { note(.bothEdited, at: state.tree.path(of: change.id) ?? [], losing: change.id) }
+        let unchanged = change.unchanged
+        if lost {
+            let path = state.tree.path(of: change.id) ?? []
+            if unchanged.isSuperset(of: [.content, .xattrs]) {
+                overlaps.append(path)
+            } else {
+                note(.bothEdited, at: path, losing: change.id)
+            }
+        }
         let patch = patch(of: change.id)
-        if let patch, !lost {
+        let writes = !unchanged.contains(.content)
+        if writes, let patch, !lost {
             state.tree.apply(patch, &inode)
             bytesAdded += inode.allocated
-        } else if change.inode.type == .file, let content = wholeContent(of: change) {
+        } else if writes, change.inode.type == .file, let content = wholeContent(of: change) {
             state.tree.setContent(content, of: change.id, &inode)
             bytesAdded += content.allocated
         }
-        if let xattrs = change.xattrs { state.tree.replaceXattrs(xattrs, of: change.id, &inode) }
-        inode.mode = change.inode.mode
-        inode.owner = change.inode.owner
-        inode.group = change.inode.group
-        inode.accessed = change.inode.accessed
-        // Where only attributes were set on one side, the time of the other side's content stands.
-        inode.modified = lost && change.content == nil && patch == nil ? max(inode.modified, change.inode.modified) : change.inode.modified
+        if let xattrs = change.xattrs, !unchanged.contains(.xattrs) { state.tree.replaceXattrs(xattrs, of: change.id, &inode) }
+        if !unchanged.contains(.mode) { inode.mode = change.inode.mode }
+        if !unchanged.contains(.owner) { inode.owner = change.inode.owner }
+        if !unchanged.contains(.group) { inode.group = change.inode.group }
+        if !unchanged.contains(.accessed) { inode.accessed = change.inode.accessed }
+        if writes || !unchanged.contains(.modified) {
+            // Where only attributes were set on one side, the time of the other side's content stands.
+            let keepsContent = lost && change.content == nil && patch == nil
+            inode.modified = keepsContent ? max(inode.modified, change.inode.modified) : change.inode.modified
+        }
         inode.verifier = change.inode.verifier
         inode.edit(stamp)
         state.tree.set(inode, for: change.id)

@@ -95,7 +95,12 @@ extension VolumeMerge {
                 map(target.inode, to: current.inode)
                 return
             }
-            lose(place, current, .nameTaken)
+            let isFilled = current.type == .directory && state.tree.inode(current.inode)?.size ?? 0 > 0
+            if changes.form.separates, isFilled, named[current.inode.rawValue] == nil {
+                moveAside(place)
+            } else {
+                lose(place, current, .nameTaken)
+            }
         }
         guard target.inode.isProvisional, target.type == .directory, let change = change(of: target.inode) else { return }
         let id = allocateNumber(for: target.inode)
@@ -176,7 +181,8 @@ extension VolumeMerge {
         let target = state.tree.detach(place, stamp)
         let aside = freeName(beside: place)
         state.tree.attach(target.inode, at: aside, stamp)
-        note(.nameTaken, at: path(of: aside))
+        guard changes.form.separates else { return note(.nameTaken, at: path(of: aside)) }
+        note(.directoryMoved, at: path(of: place), losing: target.inode)
     }
 
     /// `NAME.conflict-vN`, or with a number after it.

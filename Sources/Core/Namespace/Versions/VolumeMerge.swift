@@ -14,7 +14,7 @@ import Primitives
 /// 3. *Attach.* Names that the session gave are given. Directories that someone else has removed come
 ///    back for it. A directory that would come to lie in itself is not moved.
 /// 4. *Settle.* What still floats is removed; a directory that others have filled goes back instead.
-/// 5. *Edit.* Changed attributes and contents are applied.
+/// 5. *Edit.* Changed attributes and contents are applied, each by itself (`InodeChange.unchanged`).
 /// 6. *Times.* In the incremental form, objects without a conflict get the change times that the session saw.
 ///
 /// Links, sizes of directories and statistics are right throughout, because entries change only by
@@ -73,6 +73,8 @@ struct VolumeMerge {
     var floating: [Floating] = []
     var renumbering: [VolumeCommit.Renumbering] = []
     var conflicts: [ConflictRecord] = []
+    /// Paths that both have changed without a conflict. They count only for `ifUnchanged`.
+    var overlaps: [[UInt8]] = []
     var filesChanged: UInt64 = 0
     var bytesAdded: UInt64 = 0
 

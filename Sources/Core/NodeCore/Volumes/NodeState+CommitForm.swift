@@ -13,6 +13,7 @@ extension NodeState {
         var form: VolumeChanges.Form = supports(.incrementalCommits) ? .incremental : .original
         if options.ifUnchanged, supports(.conditionalRemovals) { form = .conditional }
         if supports(.mergedLinks) { form = options.ifUnchanged ? .conditionalKeepingLinks : .keepingLinks }
+        if supports(.separateMerges) { form = options.ifUnchanged ? .conditionalSeparating : .separating }
         let sendsPatches = form.isIncremental && !progress.commitsWholeContent
         _ = updateVolume(session.id) {
             $0.commitForm = form
