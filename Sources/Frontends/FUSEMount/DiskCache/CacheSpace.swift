@@ -5,12 +5,15 @@ import Synchronization
 
 /// The directories of a disk cache, and the size limit that its chunks and whole files share. Several processes may use them at once.
 ///
-/// A process alone keeps to the limit. Each other one may exceed it by an eighth. Every method blocks its thread.
+/// A process alone keeps to the limit. Each other one may exceed it by an eighth. The cache also leaves part of its disk free, because
+/// journals and programs usually share that disk. Every method blocks its thread.
 final class CacheSpace: Sendable {
     /// How long no chunk is written after a write has failed.
     private static let pauseAfterFailure = Duration.seconds(10)
     /// The age at which an unfinished chunk is removed, in seconds.
     private static let abandonedAge = 3_600
+    /// A fifth of the disk stays free, up to this many bytes.
+    private static let reserveMax: UInt64 = 4 << 30
 
     private struct State {
         /// Bytes that may be written before the next scan.
@@ -56,8 +59,8 @@ final class CacheSpace: Sendable {
         state.withLock { state in
             guard count <= limit / 8, state.pausedUntil.map({ .now >= $0 }) ?? true else { return false }
             if state.credit < count {
-                let total = evict(to: chunkCapacity)
-                state.credit = min(limit - min(limit, total), limit / 8, freeBytes / 2)
+                let total = evict(to: chunkCapacity, making: count)
+                state.credit = min(limit - min(limit, total), limit / 8, spareBytes / 2)
             }
             guard state.credit >= count else {
                 state.pausedUntil = .now + Self.pauseAfterFailure
@@ -81,24 +84,38 @@ final class CacheSpace: Sendable {
         try state.withLock { state throws(MountFailure) in
             guard state.credit < count else { return state.credit -= count }
             state.credit = 0
-            let (total, free) = (evict(to: fileCapacity), freeBytes)
+            let (total, free) = (evict(to: fileCapacity, making: count), spareBytes)
             guard total <= fileCapacity else { throw MountFailure("the cache is full of files that are open") }
-            guard free >= count + min(count, 1 << 30) else { throw MountFailure("the cache's disk is full") }
+            guard free >= count else { throw MountFailure("the cache's disk is full") }
             state.credit = min(fileCapacity - total, limit / 8, (free - count) / 2)
         }
     }
 
-    private var freeBytes: UInt64 {
+    private var disk: (free: UInt64, reserve: UInt64) {
         var disk = statvfs()
-        return statvfs(chunks, &disk) == 0 ? UInt64(disk.f_bavail) * UInt64(disk.f_frsize) : 0
+        guard statvfs(chunks, &disk) == 0 else { return (0, 0) }
+        return (UInt64(disk.f_bavail) * UInt64(disk.f_frsize), min(UInt64(disk.f_blocks) * UInt64(disk.f_frsize) / 5, Self.reserveMax))
     }
 
-    /// If the cache holds more than `fileCapacity`, removes the least recently used entries. Returns the bytes that remain.
-    private func evict(to target: UInt64) -> UInt64 {
+    private var spareBytes: UInt64 {
+        let (free, reserve) = disk
+        return free - min(free, reserve)
+    }
+
+    /// Removes the least recently used entries if the cache holds more than `fileCapacity`, or if its disk cannot spare `room` bytes.
+    /// Returns the bytes that remain.
+    private func evict(to capacity: UInt64, making room: UInt64) -> UInt64 {
         let (wholeFiles, unfinished) = scanFiles()
         let entries = scanChunks() + wholeFiles
         var total = entries.reduce(unfinished) { $0 + $1.bytes }
-        guard total > fileCapacity else { return total }
+        var target = total > fileCapacity ? capacity : total
+        let (free, reserve) = disk
+        // The margin keeps scans rare. Evicting is of no use to a file that would not fit even then.
+        let wanted = reserve + room + min(limit / 8, reserve / 4)
+        if free < wanted, free < reserve || free + total - unfinished >= reserve + room {
+            target = min(target, total - min(total, wanted - free))
+        }
+        guard total > target else { return total }
         for entry in entries.sorted(by: { $0.used < $1.used }) where total > target {
             guard entry.isWholeFile ? Self.removeUnlocked(entry.path) : unlink(entry.path) == 0 || errno == ENOENT else { continue }
             if entry.isWholeFile { unlink(entry.path + FileFolder.indexSuffix) }
