@@ -115,10 +115,19 @@ package struct ConflictLog: Sendable {
         record.id = lastID
         records.append(record)
         if record.base != nil { setAsideCount += 1 }
-        while records.count - setAsideCount > Int(limit), let oldest = records.first(where: { $0.base == nil }) {
-            if oldest.id == records[0].id { records.removeFirst() } else { remove(oldest.id) }
-        }
         return lastID
+    }
+
+    /// Call after a commit's records have been appended.
+    mutating func trim(to limit: UInt32) {
+        var surplus = records.count - setAsideCount - Int(limit)
+        while surplus > 0, records[0].base == nil {
+            records.removeFirst()
+            surplus -= 1
+        }
+        guard surplus > 0 else { return }
+        let last = records.filter { $0.base == nil }[surplus - 1].id
+        records.removeAll { $0.base == nil && $0.id <= last }
     }
 
     package subscript(_ id: UInt64) -> ConflictRecord? { records.first { $0.id == id } }

@@ -106,6 +106,7 @@ extension NamespaceState {
                 conflicts[index].id = conflictLog.append(conflicts[index], limit: settings.conflictsKept)
             }
         }
+        if conflicts.contains(where: { $0.id > 0 }) { conflictLog.trim(to: settings.conflictsKept) }
         let record = seal(info, time: context.time, filesChanged: outcome.filesChanged, bytesAdded: outcome.bytesAdded)
         return VolumeCommit(
             version: record.id, digest: record.digest, renumbering: outcome.renumbering,
