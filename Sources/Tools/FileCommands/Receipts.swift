@@ -14,7 +14,8 @@ package enum Receipts {
                 "Committed \(receipt.version) (\(receipt.changes) \(receipt.changes == 1 ? "change" : "changes")), complete in \(regions).")
         }
         for conflict in receipt.conflicts {
-            Terminal.line("Conflict \(conflict.index): \(Terminal.escaped(conflict.path.description)): \(conflict.reason)")
+            let number = conflict.index > 0 ? " \(conflict.index)" : ""
+            Terminal.line("Conflict\(number): \(Terminal.escaped(conflict.path.description)): \(conflict.reason)")
         }
     }
 

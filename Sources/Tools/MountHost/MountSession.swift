@@ -25,9 +25,11 @@ struct MountSessionDelegate: SessionDelegate {
             let text = "changes under \(conflict.path) were not published; \(FileFailure.setAside(conflict).cause)"
             return Terminal.error(MountNotice.conflict.line("\(text); see `atoll volume conflicts \(volume)`"))
         }
-        let paths = receipt.conflicts.prefix(3).map { String($0.path.description.prefix(200)) }.joined(separator: ", ")
-        let count = "\(receipt.conflicts.count) conflicts: see `atoll volume conflicts`"
-        Terminal.error(MountNotice.conflict.line("\(receipt.version) overrode another client's change to \(paths); \(count)"))
+        var seen: Set<String> = []
+        let all = receipt.conflicts.map { String($0.path.description.prefix(200)) }.filter { seen.insert($0).inserted }
+        let paths = all.prefix(3).joined(separator: ", ") + (all.count > 3 ? " and \(all.count - 3) more" : "")
+        let advice = receipt.conflicts.contains { $0.index > 0 } ? "; `atoll volume conflicts` lists what was replaced" : ""
+        Terminal.error(MountNotice.conflict.line("\(receipt.version) overrode another client's change to \(paths)\(advice)"))
     }
 
     func refused(_ operation: FileOperation, _ failure: FileFailure, node: String) {
