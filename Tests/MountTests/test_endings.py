@@ -1,6 +1,7 @@
 """What a program synced on a volume outlives the mount process and its node. A mount with nothing staged always ends."""
 
 import contextlib
+import json
 import os
 import random
 import shutil
@@ -353,3 +354,48 @@ def test_a_mount_syncs_and_commits_more_than_its_journal_disk_holds(cluster, vol
         assert_files(volume.published(), expected | {"last": b"last"})
     finally:
         run("umount", "--lazy", disk)
+
+
+@pytest.mark.long
+def test_the_first_unmount_after_an_outage_commits_what_the_mount_could_not(cluster, volume, faults):
+    point, process = volume.mount_in_foreground(*MANUAL)
+    expected = CHANGES["small"](point)
+    faults.kill_node()
+    process.terminate()
+    assert process.wait(120) == 1
+    faults.clear()
+    cluster.cli("unmount", point)
+    assert volume.published() == expected
+
+
+def test_unmount_does_not_wait_for_an_ended_mount_that_had_its_device_number(cluster, create, records):
+    """The kernel gives a new mount the lowest free number. The record is edited, because other tests also mount."""
+    other, volume = create("volume"), create("volume")
+    earlier, stopped = other.mount_in_foreground(*MANUAL)
+    wait_for(lambda: list(records.glob("*.json")))
+    [record] = records.glob("*.json")
+    stopped.send_signal(signal.SIGSTOP)
+    try:
+        run("fusermount3", "-uz", earlier)
+        point, process = volume.mount_in_foreground(*MANUAL)
+        expected = CHANGES["small"](point)
+        device = os.stat(point).st_dev
+        record.write_text(json.dumps(json.loads(record.read_text()) | {"device": f"{os.major(device)}:{os.minor(device)}"}))
+        kill(process)
+        subprocess.run([cluster.program, "unmount", point], env=cluster.variables, check=True, timeout=60)
+    finally:
+        stopped.send_signal(signal.SIGCONT)
+    assert volume.published() == expected
+
+
+def test_unmount_lets_a_mount_that_had_a_sigterm_finish(cluster, volume, faults, records):
+    point, process = volume.mount_in_foreground(*MANUAL)
+    expected = CHANGES["small"](point)
+    faults.isolate(LOCAL)
+    process.terminate()
+    wait_for(lambda: any('"finishing"' in record.read_text() for record in records.glob("*.json")))
+    with subprocess.Popen([cluster.program, "unmount", point], env=cluster.variables, stderr=subprocess.PIPE, text=True) as unmount:
+        assert "flushes writes" in unmount.stderr.readline()
+        faults.clear()
+        assert unmount.wait() == 0 and process.wait() == 0
+    assert volume.published() == expected

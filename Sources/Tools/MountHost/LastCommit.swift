@@ -44,7 +44,9 @@ struct LastCommit {
         // The next mount would know nothing of it.
         let writeError = commits.takeWriteError().map { "a write to \($0.object) failed: \($0.cause)" }
         let loss = (endpoint.loss?.cause ?? writeError).map { "; before that, \($0)" } ?? ""
-        record.failed((failure?.description ?? "\(error)") + loss, as: isSetAside ? .setAside : isFinal ? .lost : .uncommitted)
+        let isUnreachable = failure?.isTemporary == true && loss.isEmpty && commits.unreportedLoss == nil && !commits.hasUnsentChanges
+        let ending: MountRecord.Ending = isSetAside ? .setAside : isFinal ? .lost : isUnreachable ? .unreachable : .uncommitted
+        record.failed((failure?.description ?? "\(error)") + loss, as: ending)
         await endpoint.leaveJournal(hasUnsent: commits.hasUnsentChanges)
         if isFinal || isSetAside {
             try? await attachment.claim?.release(through: endpoint.nodes.candidates)

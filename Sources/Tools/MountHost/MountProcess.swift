@@ -20,7 +20,19 @@ struct MountProcess {
     var isMounted: Bool { MountTable(of: "\(record.owner.pid)")?.entries.contains { $0.device == record.device } ?? false }
 
     /// The process that serves `mount`. Its environment leads to its record, which sudo, cron or systemd would look for elsewhere.
-    static func serving(_ mount: MountPoint.Mounted) -> MountProcess? {
+    ///
+    /// The kernel reuses a device number as soon as its mount is gone, so the record of a process that is still ending can have it too.
+    static func serving(_ mount: MountPoint.Mounted, at point: MountPoint) -> MountProcess? {
+        let found = all(withDeviceOf: mount).filter { $0.record.state == "serving" }
+        guard let newest = found.max(by: { $0.record.owner.startTime < $1.record.owner.startTime }) else { return nil }
+        guard let own = MountRecord.read(point), own.device == mount.device, own.owner.boot == newest.record.owner.boot else {
+            return newest
+        }
+        return own.owner.startTime > newest.record.owner.startTime ? nil : newest
+    }
+
+    private static func all(withDeviceOf mount: MountPoint.Mounted) -> [MountProcess] {
+        var found: [MountProcess] = []
         func names(_ folder: String) -> [String] { (try? FileManager.default.contentsOfDirectory(atPath: folder)) ?? [] }
         func strings(_ file: String) -> [String] {
             ((try? LocalFiles.read(file)) ?? []).split(separator: 0).map { String(decoding: $0, as: UTF8.self) }
@@ -41,20 +53,23 @@ struct MountProcess {
                 guard let record = MountRecord.read("\(folder)/\(name)"), record.owner.pid == pid, record.device == mount.device else {
                     continue
                 }
-                return MountProcess(record: record, base: "\(folder)/\(name.dropLast(".json".count))")
+                found.append(MountProcess(record: record, base: "\(folder)/\(name.dropLast(".json".count))"))
             }
         }
-        return nil
+        return found
     }
 
     /// Call after the unmount. Returns false if `lazy` leaves the process running.
     func waitForExit(lazy: Bool) async throws -> Bool {
         if await !record.process.waitUntilGone(Self.notice) {
             if lazy {
-                Terminal.error("the mount process (\(record.owner.pid)) will commit and exit when the last open file is closed")
+                Terminal.error(
+                    "the mount process (\(record.owner.pid)) will commit and exit when the last open file is closed; nothing is "
+                        + "confirmed as stored until `atoll unmount \(Terminal.escaped(record.mountPoint))` has succeeded")
                 return false
             }
-            record.process.signal(SIGTERM)
+            // One that is committing may have had a SIGTERM already, and a second one would kill it.
+            if latestRecord?.state != "finishing" { record.process.signal(SIGTERM) }
         }
         let end = ContinuousClock.now + Self.bound
         var (isTold, wasStopped) = (false, false)

@@ -17,6 +17,8 @@ package struct MountRecord: Codable, Sendable {
     enum Ending: String, Codable, Sendable {
         /// A recovery can commit the changes.
         case uncommitted
+        /// As `uncommitted`, but only because the cluster did not respond. Nothing else needs to be reported.
+        case unreachable
         case lost
         /// The volume keeps the changes as a conflict.
         case setAside

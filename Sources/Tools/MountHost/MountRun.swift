@@ -155,6 +155,9 @@ package struct MountRun: Sendable {
             if let obstacle = await files.passthroughObstacle() {
                 Terminal.error("warning: passthrough is off: \(Terminal.escaped(obstacle))")
             }
+            if settings.isFromHelper, endpoint.isReadOnly, !options.readOnly {
+                Terminal.error("warning: the token does not allow writing, so every change will fail; add the option ro")
+            }
             if settings.isFromHelper { MountHelper.didMount(isWritable: !options.readOnly) }
             try record.write()
             inherited?.removeRecords()

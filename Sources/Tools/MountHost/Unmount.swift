@@ -28,7 +28,7 @@ package enum Unmount {
             throw CommandFailure(
                 "unmount", point.path, "\(there.source) (\(there.type)) is mounted there and is not an Atoll mount", hint: "use umount")
         }
-        if record == nil || record?.process.state == .gone, let process = MountProcess.serving(there) {
+        if record == nil || record?.process.state == .gone, let process = MountProcess.serving(there, at: point) {
             return try await unmount(point, of: process, lazy: lazy)
         }
         let isStale = point.isStale
@@ -47,7 +47,7 @@ package enum Unmount {
     /// As umount(8) expects it: removing a bind mount, or the copy in another mount namespace, leaves the file system running.
     static func runAsHelper(_ point: MountPoint, lazy: Bool, force: Bool) async throws {
         guard let there = point.mounted, there.isOurs else { return try await run(point, lazy: lazy) }
-        if let process = MountProcess.serving(there) { return try await unmount(point, of: process, lazy: lazy, force: force) }
+        if let process = MountProcess.serving(there, at: point) { return try await unmount(point, of: process, lazy: lazy, force: force) }
         KilledMount.release(MountRecord.read(point))
         if MountRecord.read(point)?.process.state == .gone { return try await run(point, lazy: lazy) }
         try detach(point, lazily: lazy, force: force)
@@ -84,7 +84,7 @@ package enum Unmount {
         switch record.ending {
         case .stillWriter?: CommandFailure("unmount", record.mountPoint, "unmounted, and \(cause)", hint: releaseHint)
         case .setAside?: CommandFailure("unmount", record.mountPoint, "unmounted, but some changes were not published: \(cause)")
-        case .uncommitted?, .lost?, nil:
+        case .uncommitted?, .unreachable?, .lost?, nil:
             CommandFailure(
                 "unmount", record.mountPoint, "unmounted, but some changes were not committed: \(cause)",
                 hint: record.source.hasPrefix("volume/")
@@ -106,8 +106,9 @@ package enum Unmount {
 
     private static func finish(_ point: MountPoint, _ record: MountRecord, lazy: Bool) async throws {
         if let warning = record.warning { Terminal.error(warning) }
-        // An earlier `atoll unmount` has reported the failure, so this one tries the commit again.
-        let isRetry = record.failure != nil && record.wasReported == true && record.source.hasPrefix("volume/")
+        // The mount had failed before this call. That has been reported, or is of no interest if the commit succeeds now.
+        let isSettled = record.wasReported == true || record.ending == .unreachable || record.ending == .stillWriter
+        let isRetry = record.failure != nil && isSettled && record.source.hasPrefix("volume/")
         guard try await MountProcess(record: record, base: MountRecord.base(point)).waitForExit(lazy: lazy) else { return }
         guard let left = MountRecord.read(point) else { return try await publishLeftovers(at: point, record: nil) }
         if let failure = left.failure, !isRetry {

@@ -58,6 +58,7 @@ struct DeadMount {
         case .timedOut?, .unavailable?: if hasReachedCommit { state = "may or may not be committed, and stay" }
         case .corrupt?, .ioError?: if left.journal != nil, !hasReachedCommit { hint = "to discard them, remove that directory" }
         case .notPermitted?: hint = "to recover them, mount the volume at the same mount point through one of its regions"
+        case .permissionDenied?: if let file = left.record.tokenFile { hint += ", with a valid token in \(file)" }
         default: break
         }
         let place = left.journal.map { "in \($0.path)" } ?? "on the node at \(left.record.address)"
