@@ -170,12 +170,18 @@ final class HostsRun {
         try await mount.sync(file)
         log += record
         guard chance.below(2) == 0 else { return try await mount.close(file) }
+        // No other host commits between these two commits, so the recovered record must be published, not set aside.
+        try await mount.commit()
+        try await mount.append(record, to: file)
+        try await mount.sync(file)
+        log += record
         try journal.crash()
         await mount.endpoint.end(closes: false)
         cluster.killRegion()
         let next = try await retrying { try await cluster.endpoint(journal: try journal.open()) }
         readers[0] = Reader(mount: TestMount(next), files: readers[0].files)
         try require(try await readers[0].mount.get("log") == log, "a synced record is lost")
+        try await readers[0].mount.commit()
         count("mount deaths")
     }
 
