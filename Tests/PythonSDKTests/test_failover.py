@@ -100,6 +100,14 @@ def test_an_upload_starts_over(faulty, name):
     assert [entry.path for entry in share.listdir("/")] == ["f"]
 
 
+def test_an_upload_of_a_directory_continues(faulty, name, tmp_path):
+    share, kills = new(atoll.NetworkFileSystem, name, faulty.client()), [FIRST]
+    for path in "ab":
+        (tmp_path / path).write_bytes(b"x")
+    share.add_local_dir(tmp_path, "/", progress_cb=lambda **event: kills and faulty.cli("fault", "kill", kills.pop()))
+    assert (kills, read(share, "/a"), read(share, "/b")) == ([], b"x", b"x")
+
+
 def test_a_batch_starts_over_and_is_one_version(faulty, name):
     volume = new(atoll.Volume, name, faulty.client())
     before = len(volume.history())
@@ -142,8 +150,7 @@ def test_tag_changes_whose_responses_are_lost(proxy, cluster, name):
 
     assert losing("if_version").tag("prod", 1, if_version=0) == 1
     put(other, "/g", b"")
-    with pytest.raises(atoll.exception.TimeoutError, match="outcome is unknown"):
-        losing("if_version", lambda: other.tag("prod", 2)).tag("prod", 0, if_version=1)
+    assert losing("if_version", lambda: other.tag("prod", 2)).tag("prod", 0, if_version=1) == 0
     losing("DELETE").delete_tag("prod")
     assert (other.tags(), proxy.lost) == ({}, 3)
 

@@ -83,7 +83,7 @@ class Objects(Generic[H]):
     def _rename(self, old_name: str, new_name: str, environment: str | None, client: Client | None) -> None:
         _names.check_name(new_name, catalog.CLASS_NAMES[self._kind])
         client, record = self._find(old_name, environment, client)
-        catalog.rename(client._transport, record, new_name)
+        catalog.rename(client._transport, record, new_name, client._resolve_environment(environment))
 
     def _find(self, name: str, environment: str | None, client: Client | None) -> tuple[Client, catalog.Record]:
         _names.check_name(name, catalog.CLASS_NAMES[self._kind])

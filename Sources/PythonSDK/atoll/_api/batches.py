@@ -6,14 +6,17 @@ import itertools
 import json
 import posixpath
 import secrets
+import time
 from collections import defaultdict
 from collections.abc import Callable, Iterator
 from pathlib import Path
 
 from .. import _threads
 from .._output import Progress
-from . import decode
+from ..exception import TimeoutError
+from . import decode, errors
 from .files import Files
+from .outcomes import Attempt
 from .session import Session
 from .source import Source
 from .transport import JSON, Request
@@ -49,6 +52,8 @@ class BatchedUpload:
         self._send_alone = send_alone
         self._force = force
         self._finished: set[str] = set()
+        # Files of a network file system whose batch has had no response.
+        self._unconfirmed: dict[str, Attempt] = {}
 
     @property
     def remaining(self) -> list[str]:
@@ -62,6 +67,7 @@ class BatchedUpload:
 
     def run(self, session: Session) -> None:
         """After a failure it may be called again, and skips the files that it has finished."""
+        _threads.run_parallel(self._confirm, list(self._unconfirmed), min(_COMPARISONS_IN_FLIGHT, len(self._unconfirmed)))
         if not self.is_useful or not session.perform("session_status").get("accepts_batches"):
             return
         pending = self.remaining
@@ -71,6 +77,12 @@ class BatchedUpload:
         _threads.run_parallel(lambda paths: self._send(session, paths, stored), batches, threads)
         large = [path for path in stored if not _is_small(self._sources[path])]
         _threads.run_parallel(lambda path: self._skip_large(session, path, stored[path]), large, min(_COMPARISONS_IN_FLIGHT, len(large)))
+
+    def _confirm(self, path: str) -> None:
+        source = self._sources[path]
+        if self._files.was_stored(path, source.size, source.blocks(path, lambda position: None), self._unconfirmed[path]):
+            self._finished.add(path)
+        del self._unconfirmed[path]
 
     def _is_comparable(self, source: Source) -> bool:
         return self._force and isinstance(source.content, Path)
@@ -152,11 +164,13 @@ class BatchedUpload:
                 else:
                     changes.append((path, {"op": "put", **change, "length": len(content), "refuse_existing": not self._force}))
                     contents.append(content)
+            applied = self._apply(session, changes, contents)
+            self._finished.update(set(paths) - {path for path, _ in changes[applied:]})
             # A request of its own raises the usual exception for the file that failed, or succeeds if the cause has passed.
-            for path, _ in changes[self._apply(session, [change for _, change in changes], contents) :]:
+            for path, _ in changes[applied:]:
                 self._send_alone(path, reaches[path])
+                self._finished.add(path)
                 unchanged.discard(path)
-        self._finished.update(paths)
         self.unchanged.update(unchanged)
 
     def _digests(self, session: Session, paths: list[str]) -> dict[str, str | None]:
@@ -165,11 +179,12 @@ class BatchedUpload:
         files = [decode.path_field("path", path) for path in paths]
         return dict(zip(paths, session.perform("read_files", timeout=_TIMEOUT_S, files=files, digests=True)["digests"], strict=True))
 
-    def _apply(self, session: Session, changes: list[JSON], contents: list[bytes]) -> int:
+    def _apply(self, session: Session, changes: list[tuple[str, JSON]], contents: list[bytes]) -> int:
         """Returns the number of changes that were applied before one failed."""
         if not changes:
             return 0
-        document = json.dumps({"op": "batch", "id": str(secrets.randbits(64)), "changes": changes}, separators=(",", ":")).encode()
+        batch = {"op": "batch", "id": str(secrets.randbits(64)), "changes": [change for _, change in changes]}
+        document = json.dumps(batch, separators=(",", ":")).encode()
         body = b"".join([document, *contents])
         request = Request(
             "POST",
@@ -179,7 +194,21 @@ class BatchedUpload:
             headers={**session.headers, "content-type": "application/octet-stream", "content-length": str(len(body))},
             timeout=_TIMEOUT_S,
         )
-        return int(session.transport.send(session.address, request, [body])["applied"])
+        paths = [path for path, _ in changes] if self._files.record.kind == "nfs" else []
+        self._unconfirmed.update(dict.fromkeys(paths, Attempt(session.transport, request.subject, time.monotonic_ns())))
+        try:
+            result = session.transport.send(session.address, request, [body])
+        except errors.NotSentError:
+            self._forget(paths)
+            raise
+        if paths and result.get("failure", {}).get("error", {}).get("code") == "timed_out":
+            raise TimeoutError(f"cannot {request.subject}: a change timed out")
+        self._forget(paths)
+        return int(result["applied"])
+
+    def _forget(self, paths: list[str]) -> None:
+        for path in paths:
+            del self._unconfirmed[path]
 
     def _skip_large(self, session: Session, path: str, stored: JSON) -> None:
         source = self._sources[path]

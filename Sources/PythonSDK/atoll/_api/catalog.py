@@ -1,5 +1,6 @@
 """Creates, finds, lists, renames and deletes file systems."""
 
+import contextlib
 import os
 import uuid
 from collections.abc import Iterator
@@ -8,7 +9,7 @@ from datetime import datetime
 from typing import Literal, TypeAlias
 
 from ..exception import ExecutionError, InvalidError, NotFoundError
-from . import decode, errors
+from . import decode, errors, outcomes
 from .transport import JSON, Request, Transport
 
 Kind: TypeAlias = Literal["nfs", "volume"]
@@ -115,8 +116,17 @@ def listing(transport: Transport, kind: Kind | None, environment: str, created_b
         query = {**query, "cursor": page["next_cursor"], "fresh": None}
 
 
-def rename(transport: Transport, record: Record, name: str) -> None:
-    transport.call(Request("PATCH", f"/filesystems/{record.id}", f"rename {record.label}", json={"name": name}))
+def rename(transport: Transport, record: Record, name: str, environment: str) -> None:
+    request = Request("PATCH", f"/filesystems/{record.id}", f"rename {record.label}", json={"name": name})
+
+    def read_if_set() -> JSON | None:
+        query: JSON = {"name": name, "environment": environment, "fresh": True}
+        with contextlib.suppress(NotFoundError):
+            found: JSON = transport.call(Request("GET", "/filesystems", request.subject, query=query))["filesystems"][0]
+            return found if found["id"] == record.id else None
+        return None
+
+    outcomes.set_value(transport, request, lambda node: transport.send(node, request), read_if_set)
 
 
 def delete(transport: Transport, record: Record) -> None:

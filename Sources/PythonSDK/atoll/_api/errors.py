@@ -7,6 +7,11 @@ import httpx
 
 from .. import exception
 
+
+class RefusedError(exception.ServiceError):
+    """The node is overloaded, or has discarded an upload in a change of leader."""
+
+
 _BY_CODE: dict[str, type[exception.Error]] = {
     "not_found": exception.NotFoundError,
     "stale": exception.NotFoundError,
@@ -21,7 +26,7 @@ _BY_CODE: dict[str, type[exception.Error]] = {
     "corrupt": exception.DataLossError,
     "io_error": exception.ExecutionError,
     "unavailable": exception.ServiceError,
-    "overloaded": exception.ServiceError,
+    "overloaded": RefusedError,
     # The session ended with its node's restart; the caller starts over.
     "bad_handle": exception.ServiceError,
     "timed_out": exception.TimeoutError,
@@ -40,12 +45,37 @@ class NotSentError(exception.ServiceError):
     """No connection was made, so the request had no effect."""
 
 
+class NoResponseError(exception.ServiceError):
+    """The connection broke, or a proxy gave up. The node may still be executing the request."""
+
+
+class OutcomeUnknownError(exception.TimeoutError):
+    """The change may have been made, so it is never retried."""
+
+
+class ExpiredError(exception.ExecutionError):
+    """The request arrived after its `atoll-expiry-ns`. `clock_ns` is the node's time."""
+
+    clock_ns = 0
+
+
 class RangeError(exception.InvalidError):
     """The range starts at or after the end of the file."""
 
 
 class MissingEnvironmentError(exception.NotFoundError):
     """The environment does not exist, so nothing can be found or created in it."""
+
+
+def is_lost(error: Exception) -> bool:
+    """Whether the request was sent, and no node reported its result."""
+    return isinstance(error, (NoResponseError, exception.TimeoutError))
+
+
+def outcome_unknown(cause: Exception | str) -> OutcomeUnknownError:
+    if isinstance(cause, OutcomeUnknownError):
+        return cause
+    return OutcomeUnknownError(f"{cause}; the outcome is unknown, so check before retrying")
 
 
 def about_path(code: str, path: str, advice: str | None = None) -> exception.Error:
@@ -61,10 +91,16 @@ def from_response(response: httpx.Response, subject: str, path: str | None) -> e
         error = response.json()["error"]
         code, target, cause, hint = (str(error[field]) for field in ("code", "object", "cause", "hint"))
     except (ValueError, KeyError, TypeError):
-        kind = exception.ServiceError if response.is_server_error else exception.ExecutionError
+        kind = NoResponseError if response.is_server_error else exception.ExecutionError
         return kind(f"cannot {subject}: {address} returned HTTP status {response.status_code}, which is not a response of Atoll's API")
     if response.status_code == 401:
         return exception.AuthError(f"cannot {subject}: {address} does not accept the token; check ATOLL_TOKEN or ATOLL_TOKEN_FILE")
+    if "atoll-clock-ns" in response.headers and "atoll-expiry-ns" in response.request.headers:
+        expired = ExpiredError(f"cannot {subject}: {cause}")
+        expired.clock_ns = int(response.headers["atoll-clock-ns"])
+        return expired
+    if code == "unavailable" and hint == "send it again":
+        return RefusedError(f"cannot {subject}: {cause}; {hint}")
     if response.status_code == 416:
         return RangeError(f"cannot {subject}: {cause}")
     if cause == "there is no such route":

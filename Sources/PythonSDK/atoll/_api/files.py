@@ -1,7 +1,9 @@
 """Listings, downloads, uploads and changes in one file system. Paths are absolute and already validated."""
 
 import contextlib
+import hashlib
 import os
+import posixpath
 import re
 from collections.abc import Callable, Generator, Iterable, Iterator
 from dataclasses import dataclass, replace
@@ -13,7 +15,7 @@ import httpx
 from .. import _threads
 from ..exception import ConflictError, ExecutionError, InvalidError
 from ..records import Receipt
-from . import catalog, decode, errors
+from . import catalog, decode, errors, outcomes
 from .session import CommitOptions, Session, open_session, timeout_for, transact
 from .source import Source
 from .transport import JSON, TRANSIENT, Request, Retry, Transport
@@ -109,8 +111,13 @@ class Files:
             except TRANSIENT as error:
                 retry.failed(node, error)
 
-    def write(self, path: str, source: Source, *, force: bool, reach: Callable[[int], None] = lambda position: None) -> int:
-        """Store a whole file atomically, and on a volume commit it. Returns its size."""
+    def write(
+        self, path: str, source: Source, *, force: bool, reach: Callable[[int], None] = lambda position: None, is_private: bool = False
+    ) -> int:
+        """Store a whole file atomically, and on a volume commit it. Returns its size.
+
+        `is_private` means that no other client knows the path, so that the upload may be repeated without a check.
+        """
         self._check_writable()
         is_volume = self.record.kind == "volume"
         if is_volume and not force:
@@ -120,10 +127,27 @@ class Files:
             _check_target(path, self.stat(path), force)
         query: JSON = {"user_id": os.geteuid(), "group_id": os.getegid()}
         request = self._put(path, source, force, query, catalog.idempotency_key() if is_volume else {})
-        # Replacing a whole file twice gives the same result. Exclusive creation does not.
         with _reporting_directory(path, self.stat):
+            if force and not (is_volume or is_private):
+                return self._replace(path, source, request, reach)
             stored = self._retrying(lambda node: self.transport.send(node, request, source.blocks(path, reach)), is_safe=force)
         return int(stored["bytes"])
+
+    def was_stored(self, path: str, size: int | None, content: Iterable[bytes], attempt: outcomes.Attempt) -> bool:
+        """Whether an attempt to replace a file of a network file system took effect. Raises if another change has hidden that."""
+        found = nearest = self.stat(path)
+        ancestor = path
+        while nearest is None and ancestor != "/":
+            # A file that was stored and then removed has changed its directory.
+            ancestor = posixpath.dirname(ancestor)
+            nearest = self.stat(ancestor)
+        if nearest is not None and not attempt.precedes(nearest["ctime_ns"]):
+            return False
+        if found is not None and found["type"] == "file" and found["size"] == size:
+            with contextlib.suppress(ConflictError, FileNotFoundError):
+                if _digest(self.read(path)) == _digest(content):
+                    return True
+        raise attempt.unknown(f"{ancestor!r} has changed")
 
     def upload(
         self,
@@ -156,7 +180,7 @@ class Files:
         return self._unlink(path, lambda session: session.perform("remove", path=path, recursive=recursive))
 
     def rename(self, source: str, target: str) -> Receipt | None:
-        return self._unlink(source, lambda session: session.perform("rename", source=source, target=target))
+        return self._unlink(source, lambda session: session.perform("rename", source=source, target=target), target)
 
     def make_directories(self, path: str) -> Receipt | None:
         return self.change(lambda session: session.make_directories(path), is_idempotent=True)
@@ -181,38 +205,80 @@ class Files:
 
     def in_session(self, action: Callable[[Session], T], *, is_safe: bool = True, read_only: bool = False) -> T:
         """Run `action` without a commit. Unless it `is_safe` to repeat, only opening the session is retried."""
+        previous: Session | None = None
 
         def attempt(node: str) -> T:
-            with open_session(self.transport, self.record, node, read_only=read_only) as session:
+            nonlocal previous
+            with open_session(self.transport, self.record, node, read_only=read_only, succeeds=previous) as session:
+                if self.record.kind == "nfs" and not read_only:
+                    previous = session
                 return action(session) if is_safe else once(lambda: action(session), has_begun=True)
 
         try:
             return self.transport.retrying(attempt)
-        except _OutcomeUnknown as unknown:
-            raise unknown.error from None
+        except TRANSIENT as error:
+            raise errors.outcome_unknown(error) if previous else error from None
 
-    def _unlink(self, path: str, action: Callable[[Session], object]) -> Receipt | None:
-        """Run an action that takes `path` away from its file. A retry must not hit a new file of that name, so it compares inodes."""
+    def _replace(self, path: str, source: Source, request: Request, reach: Callable[[int], None]) -> int:
+        """Replace a file of a network file system, where requests have no idempotency key."""
+        is_sent = False
+
+        def body() -> Iterator[bytes]:
+            nonlocal is_sent
+            sent = 0
+            for block in source.blocks(path, reach):
+                sent += len(block)
+                is_sent = sent == source.size
+                yield block
+            is_sent = True
+
+        def send(node: str) -> int:
+            nonlocal is_sent
+            is_sent = source.size == 0
+            return int(self.transport.send(node, request, body())["bytes"])
+
+        def check(attempt: outcomes.Attempt) -> int | None:
+            nonlocal request
+            if source.size is None:
+                raise attempt.unknown("the source cannot seek")
+            # Read first, so that it covers every change that the check misses.
+            state = ReadState()
+            with contextlib.suppress(FileNotFoundError, InvalidError), contextlib.closing(self.read(path, state=state)) as blocks:
+                next(blocks, None)
+            if self.was_stored(path, source.size, source.blocks(path, lambda position: None), attempt):
+                return source.size
+            condition = {"if-none-match": "*"} if state.etag is None else {"if-match": state.etag}
+            request = replace(request, headers={"content-length": str(source.size), **condition})
+            return None
+
+        return outcomes.at_most_once(self.transport, request, send, check, lambda: is_sent)
+
+    def _unlink(self, path: str, action: Callable[[Session], object], target: str | None = None) -> Receipt | None:
+        """Run an action that removes `path`, or moves it to `target`. A retry must not hit a new file, so it compares inodes."""
         if self.record.kind == "volume":
             return self.change(action)
-        inodes: list[int] = []
+        first: JSON = {}
+        lost = f"cannot {self._subject('rename' if target else 'remove', path)}: a response was lost, and it has changed"
 
         def guarded(session: Session) -> None:
             found = session.stat(path, follow_links=False)
-            if inodes and (found is None or found["inode"] != inodes[0]):
+            if not first:
+                if found is None:
+                    raise errors.about_path("not_found", path)
+                first.update(found)
+            elif found is None or found["inode"] != first["inode"]:
+                if target and (session.stat(target, follow_links=False) or {}).get("inode") != first["inode"]:
+                    raise errors.outcome_unknown(lost)
                 return
-            if found is None:
-                raise errors.about_path("not_found", path)
-            inodes.append(found["inode"])
+            elif found["ctime_ns"] != first["ctime_ns"] and (target or found["type"] != "dir"):
+                # Another client may have given the file its name back. A directory changes when its removal is interrupted.
+                raise errors.outcome_unknown(lost)
             action(session)
 
         return self.change(guarded, is_idempotent=True)
 
     def _retrying(self, attempt: Callable[[str], T], *, is_safe: bool) -> T:
-        try:
-            return self.transport.retrying(lambda node: attempt(node) if is_safe else once(lambda: attempt(node), has_begun=False))
-        except _OutcomeUnknown as unknown:
-            raise unknown.error from None
+        return self.transport.retrying(attempt if is_safe else lambda node: once(lambda: attempt(node), has_begun=False), is_change=True)
 
     def _put(self, path: str, source: Source, force: bool, query: JSON, headers: dict[str, str]) -> Request:
         length = {} if source.size is None else {"content-length": str(source.size)}
@@ -231,13 +297,6 @@ class Files:
         return f"{verb} {path!r} in {self.record.label}"
 
 
-class _OutcomeUnknown(Exception):
-    """Carries a transient error past the retry loop."""
-
-    def __init__(self, error: Exception) -> None:
-        self.error = error
-
-
 def once(action: Callable[[], T], *, has_begun: bool) -> T:
     """Keeps `Files` from retrying an action that may have had an effect."""
     try:
@@ -245,7 +304,14 @@ def once(action: Callable[[], T], *, has_begun: bool) -> T:
     except TRANSIENT as error:
         if isinstance(error, errors.NotSentError) and not has_begun:
             raise
-        raise _OutcomeUnknown(type(error)(f"{error}; the outcome is unknown, so check before retrying")) from None
+        raise errors.outcome_unknown(error) from None
+
+
+def _digest(blocks: Iterable[bytes]) -> bytes:
+    digest = hashlib.sha256()
+    for block in blocks:
+        digest.update(block)
+    return digest.digest()
 
 
 @contextlib.contextmanager

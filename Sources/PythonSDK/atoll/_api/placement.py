@@ -5,7 +5,7 @@ from urllib.parse import quote
 from .._output import Progress, ProgressCallback, notice
 from ..exception import PathNotFoundError
 from ..records import RegionInfo, VolumeRegions, WarmResult
-from . import catalog
+from . import catalog, outcomes
 from .transport import JSON, Request, Transport
 
 # A step starts reads for about 2 s, and then waits for them.
@@ -18,7 +18,13 @@ def regions(transport: Transport, record: catalog.Record) -> VolumeRegions:
 
 def change(transport: Transport, record: catalog.Record, fields: JSON) -> VolumeRegions:
     request = Request("PATCH", f"/filesystems/{record.id}/regions", f"change the regions of {record.label}", json=fields, timeout=30)
-    return _decode(transport.call(request))
+
+    def read_if_set() -> VolumeRegions | None:
+        now = regions(transport, record)
+        is_set = all(now.home == value if key == "home" else set(getattr(now, key)) == set(value) for key, value in fields.items())
+        return now if is_set else None
+
+    return outcomes.set_value(transport, request, lambda node: _decode(transport.send(node, request)), read_if_set)
 
 
 def warm(transport: Transport, record: catalog.Record, path: str, version: int | None, callback: ProgressCallback | None) -> WarmResult:

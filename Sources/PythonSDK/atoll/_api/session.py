@@ -9,8 +9,8 @@ from dataclasses import dataclass
 from .. import _threads
 from ..exception import AlreadyExistsError, Error, InvalidError, NotFoundError
 from ..records import Receipt
-from . import catalog, decode
-from .transport import JSON, Request, Transport
+from . import catalog, decode, errors
+from .transport import JSON, TRANSIENT, Request, Transport
 
 # How long a node keeps the staged changes of a client that was killed.
 _IDLE_LIMIT_MS = 120_000
@@ -112,8 +112,13 @@ class Session:
 
 
 @contextlib.contextmanager
-def open_session(transport: Transport, record: catalog.Record, address: str, *, read_only: bool = False) -> Iterator[Session]:
-    options = {"read_only": read_only, "user_id": os.geteuid(), "group_id": os.getegid(), "idle_limit_ms": _IDLE_LIMIT_MS}
+def open_session(
+    transport: Transport, record: catalog.Record, address: str, *, read_only: bool = False, succeeds: Session | None = None
+) -> Iterator[Session]:
+    """A network file system refuses all further changes of the session `succeeds`, including those in flight."""
+    options: JSON = {"read_only": read_only, "user_id": os.geteuid(), "group_id": os.getegid(), "idle_limit_ms": _IDLE_LIMIT_MS}
+    if succeeds and succeeds.headers:
+        options |= {"succeeds_node": int(succeeds.headers["atoll-node"]), "succeeds_session": succeeds.id}
     request = Request("POST", f"/filesystems/{record.id}/sessions", f"open {record.label}", json={**options, "attribute_cache_ms": 0})
     opened = transport.send(address, request)
     headers = {"atoll-node": str(opened["node"])} if "node" in opened else {}
@@ -160,4 +165,7 @@ def transact(
             may_be_committed = True
             return commit(session)
 
-    return decode.receipt(transport.retrying(attempt))
+    try:
+        return decode.receipt(transport.retrying(attempt))
+    except TRANSIENT as error:
+        raise errors.outcome_unknown(error) if may_be_committed else error from None

@@ -2,12 +2,20 @@
 
 import contextlib
 import getpass
+import re
+import secrets
 import socket
+from dataclasses import replace
 
-from ..exception import ConflictError, NotFoundError, TimeoutError
+from ..exception import ConflictError, NotFoundError
 from ..records import TagMove
-from . import catalog, decode, errors
-from .transport import TRANSIENT, Request, Transport
+from . import catalog, decode, outcomes
+from .transport import JSON, Request, Transport
+
+_HISTORY_FEATURE_LEVEL = 15
+# A node keeps 160 bytes of `client`, which must include the suffix.
+_CLIENT_BYTES = 128
+_SUFFIX = re.compile(r"#[0-9a-f]{16}$")
 
 
 def listing(transport: Transport, record: catalog.Record, *, stale: bool) -> dict[str, int]:
@@ -25,33 +33,14 @@ def resolve(transport: Transport, record: catalog.Record, version: int | str, *,
 
 def move(transport: Transport, record: catalog.Record, name: str, version: int | None, if_version: int | None) -> int:
     fields = {key: value for key, value in (("version", version), ("if_version", if_version)) if value is not None}
-    request = Request("PUT", _url(record, name), f"set tag {name!r} of {record.label}", query={"client": _client()}, json=fields)
-    may_be_done = False
-
-    def attempt(node: str) -> int:
-        nonlocal may_be_done
-        try:
-            return int(transport.send(node, request)["version"])
-        except TRANSIENT as error:
-            may_be_done = may_be_done or not isinstance(error, errors.NotSentError)
-            raise
-
-    try:
-        return transport.retrying(attempt)
-    except ConflictError:
-        if not may_be_done:
-            raise
-    # The condition may have failed only because an attempt whose response was lost had moved the tag.
-    if version is not None and listing(transport, record, stale=False).get(name) == version:
-        return version
-    raise TimeoutError(f"cannot {request.subject}: a response was lost and the tag has moved; the outcome is unknown, so check tags()")
+    request = Request("PUT", _url(record, name), f"set tag {name!r} of {record.label}", json=fields)
+    return int(_change(transport, record, name, request)["version"])
 
 
 def history(transport: Transport, record: catalog.Record, name: str | None) -> list[TagMove]:
-    request = Request("GET", f"/filesystems/{record.id}/tag-history", f"read the tag history of {record.label}", query={"tag": name})
     return [
-        TagMove(row["name"], row["from"], row["to"], decode.moment(row["time_ns"]), row["token"], row["client"])
-        for row in transport.call(request)["moves"]
+        TagMove(row["name"], row["from"], row["to"], decode.moment(row["time_ns"]), row["token"], _SUFFIX.sub("", row["client"]))
+        for row in _moves(transport, record, name)
     ]
 
 
@@ -67,7 +56,39 @@ def roll_back(transport: Transport, record: catalog.Record, name: str, if_versio
 
 
 def delete(transport: Transport, record: catalog.Record, name: str) -> None:
-    transport.delete(_url(record, name), f"delete tag {name!r} of {record.label}", {"client": _client()})
+    _change(transport, record, name, Request("DELETE", _url(record, name), f"delete tag {name!r} of {record.label}"))
+
+
+def _change(transport: Transport, record: catalog.Record, name: str, request: Request) -> JSON:
+    """A random suffix of `client` identifies the change in the tag's history."""
+    client = f"{_client().encode(errors='replace')[:_CLIENT_BYTES].decode(errors='ignore')}#{secrets.token_hex(8)}"
+    request = replace(request, query={"client": client})
+
+    def check(attempt: outcomes.Attempt) -> JSON | None:
+        nonlocal request
+        if transport.call(Request("GET", "/status", request.subject)).get("feature_level", 0) < _HISTORY_FEATURE_LEVEL:
+            wanted = None if request.json is None else request.json.get("version", -1)
+            if listing(transport, record, stale=False).get(name) == wanted:
+                return {"version": wanted}
+            if attempt.is_lost:
+                raise attempt.unknown("the cluster keeps no tag history")
+            return None
+        moves = _moves(transport, record, name)
+        if own := next((row for row in moves if row["client"] == client), None):
+            return {"version": own["to"]}
+        # The history omits a change that left the tag as it was, and drops old moves.
+        if moves and attempt.precedes(moves[0]["time_ns"]):
+            raise attempt.unknown("the tag has moved")
+        if moves and moves[0]["to"] is not None and request.json is not None:
+            request = replace(request, json={"if_version": moves[0]["to"], **request.json})
+        return None
+
+    return outcomes.at_most_once(transport, request, lambda node: transport.send(node, request), check)
+
+
+def _moves(transport: Transport, record: catalog.Record, name: str | None) -> list[JSON]:
+    request = Request("GET", f"/filesystems/{record.id}/tag-history", f"read the tag history of {record.label}", query={"tag": name})
+    return list(transport.call(request)["moves"])
 
 
 def _client() -> str:

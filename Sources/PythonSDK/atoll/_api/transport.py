@@ -57,16 +57,16 @@ class Transport:
 
     def call(self, request: Request) -> JSON:
         """Send a request that is safe to repeat."""
-        return self.retrying(lambda node: self.send(node, request))
+        return self.retrying(lambda node: self.send(node, request), is_change=request.method != "GET")
 
-    def delete(self, url: str, subject: str, query: Mapping[str, str] | None = None) -> None:
+    def delete(self, url: str, subject: str) -> None:
         """A missing object is no error if an attempt whose response was lost may have deleted it."""
         may_be_done = False
 
         def attempt(node: str) -> None:
             nonlocal may_be_done
             try:
-                self.send(node, Request("DELETE", url, subject, query=query or {}))
+                self.send(node, Request("DELETE", url, subject))
             except TRANSIENT as error:
                 may_be_done = may_be_done or not isinstance(error, errors.NotSentError)
                 raise
@@ -74,17 +74,21 @@ class Transport:
                 if not may_be_done:
                     raise
 
-        self.retrying(attempt)
+        self.retrying(attempt, is_change=True)
 
-    def retrying(self, attempt: Callable[[str], T]) -> T:
+    def retrying(self, attempt: Callable[[str], T], *, is_change: bool = False) -> T:
         """Call `attempt` with one node's address after another, until it succeeds or fails for good."""
-        retry = Retry(self)
-        while True:
-            node = retry.next_node()
-            try:
-                return attempt(node)
-            except TRANSIENT as error:
-                retry.failed(node, error)
+        retry, is_lost = Retry(self), False
+        try:
+            while True:
+                node = retry.next_node()
+                try:
+                    return attempt(node)
+                except TRANSIENT as error:
+                    is_lost = is_lost or errors.is_lost(error)
+                    retry.failed(node, error)
+        except TRANSIENT as error:
+            raise errors.outcome_unknown(error) if is_change and is_lost else error from None
 
     def send(self, node: str, request: Request, content: Iterable[bytes] | None = None) -> JSON:
         """One attempt. `replayed` is added to the result if an earlier attempt had made the change."""
@@ -125,7 +129,7 @@ class Transport:
         except httpx.TimeoutException:
             raise TimeoutError(f"cannot {request.subject}: {node} did not answer within {request.timeout:g} s") from None
         except httpx.TransportError as error:
-            raise ServiceError(f"cannot {request.subject}: the connection to {node} broke ({error})") from None
+            raise errors.NoResponseError(f"cannot {request.subject}: the connection to {node} broke ({error})") from None
 
     def members(self) -> list[Member]:
         """The cluster's nodes in the order in which they joined."""
@@ -178,6 +182,8 @@ class Retry:
 
     def failed(self, node: str, error: Exception) -> None:
         """Wait before the next attempt, or raise if time is up."""
+        if isinstance(error, errors.OutcomeUnknownError):
+            raise error
         self._transport.nodes.failed(node)
         if isinstance(error, tls.HandshakeError):
             self._refused.add(node)

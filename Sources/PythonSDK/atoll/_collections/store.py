@@ -18,6 +18,7 @@ from collections.abc import Callable, Iterator, Sequence
 from typing import TypeVar
 
 from .. import _fork, _threads
+from .._api.errors import outcome_unknown
 from .._api.files import Files, ReadState
 from .._api.source import Source
 from .._api.transport import TRANSIENT, Request
@@ -78,7 +79,7 @@ class Store:
             return base64.b64encode(value).decode()
         reference = _FILE + secrets.token_hex(16)
         self._unused.add(reference)
-        self._files.write(self._value_path(reference), Source.of(io.BytesIO(value)), force=True)
+        self._files.write(self._value_path(reference), Source.of(io.BytesIO(value)), force=True, is_private=True)
         return reference
 
     def load(self, reference: str) -> bytes:
@@ -148,7 +149,7 @@ class Store:
             if sent > 1 and writer not in current.writers and current.forgotten >= shard.revision:
                 raise TimeoutError(f"cannot change {self._label}: a reply was lost, and too many other writers have followed")
         except TRANSIENT as error:
-            raise type(error)(f"{error}; the outcome is unknown, so check before retrying") from None
+            raise outcome_unknown(error) from None
         return current.writers.get(writer) == shard.revision
 
     def _check_size(self, old: Shard, new: Shard) -> None:

@@ -4,6 +4,7 @@ import contextlib
 import errno
 import os
 import posixpath
+import time
 from collections.abc import Callable, Generator, Iterator
 from dataclasses import dataclass, replace
 from typing import Any
@@ -11,6 +12,7 @@ from typing import Any
 from .. import exception
 from .._api import appends
 from .._api.files import Files, ReadState
+from .._api.outcomes import Attempt
 from .._api.session import Session
 from .._api.source import Source
 from .._api.transport import JSON
@@ -200,10 +202,21 @@ class Location:
 
 def copy_entries(pairs: list[tuple[Location, Location]], *, skip_missing: bool) -> None:
     """Copy files by reference, and directories without their entries, within one file system. On a volume it is one commit."""
+    first = pairs[0][1]
+    files = first.files
+    # On a network file system, a retry continues at the pair that was interrupted.
+    position = 0
+    attempt: Attempt | None = None
 
     def copy(session: Session) -> None:
+        nonlocal position, attempt
+        if attempt:
+            source, target = pairs[position]
+            if files.was_stored(target.path, (session.stat(source.path) or {}).get("size"), files.read(source.path), attempt):
+                position += 1
+            attempt = None
         made = {"/"}
-        for source, target in pairs:
+        for index, (source, target) in enumerate(pairs[position:], position):
             if (found := session.stat(source.path)) is None:
                 if skip_missing:
                     continue
@@ -216,12 +229,15 @@ def copy_entries(pairs: list[tuple[Location, Location]], *, skip_missing: bool) 
                 # The node would copy into a directory.
                 if (existing := session.stat(target.path)) and existing["type"] == "dir":
                     raise os_error(errno.EISDIR, target.name)
+                if files.record.kind == "nfs":
+                    position, attempt = index, Attempt(files.transport, f"copy to {target.name!r}", time.monotonic_ns())
                 session.perform("copy", source=source.path, target=target.path)
+                if attempt:
+                    position, attempt = index + 1, None
 
-    first = pairs[0][1]
     with first._changing():
         try:
-            first.files.change(copy, is_idempotent=True)
+            files.change(copy, is_idempotent=True)
         except OSError as error:
             if isinstance(error, exception.Error) and error.errno:
                 raise os_error(error.errno, f"{first.root}{error.filename}") from None
