@@ -13,17 +13,32 @@ package enum FreePorts {
     package static func take(_ count: Int) throws -> [Int] {
         let blocks = range.count / block
         var ports: [Int] = []
-        // Nobody holds them until the nodes listen: processes that look at the same time begin at different blocks.
         let first = Int(getpid())
         for place in first..<first + blocks where ports.count < count {
             let start = range.lowerBound + place % blocks * block
             let found = start..<start + block
-            if found.allSatisfy({ isFree($0, SOCK_STREAM) && isFree($0, SOCK_DGRAM) }) { ports += found }
+            if found.allSatisfy({ isFree($0, SOCK_STREAM) && isFree($0, SOCK_DGRAM) }), claim(start) { ports += found }
         }
         guard ports.count >= count else {
             throw CommandFailure("up", "ports", "no \(count) free ports between \(range.lowerBound) and \(range.upperBound)")
         }
         return Array(ports.prefix(count))
+    }
+
+    /// Nothing holds the ports until the nodes listen. An abstract socket, which ends with this process, keeps others from choosing them.
+    private static func claim(_ block: Int) -> Bool {
+        let file = socket(AF_UNIX, Int32(SOCK_DGRAM.rawValue) | Int32(SOCK_CLOEXEC.rawValue), 0)
+        // A sandbox may forbid Unix sockets.
+        guard file >= 0 else { return true }
+        var address = sockaddr_un()
+        address.sun_family = sa_family_t(AF_UNIX)
+        withUnsafeMutableBytes(of: &address.sun_path) { $0.copyBytes(from: "\0atoll-ports-\(block)".utf8) }
+        let isBound = withUnsafePointer(to: &address) {
+            $0.withMemoryRebound(to: sockaddr.self, capacity: 1) { bind(file, $0, socklen_t(MemoryLayout<sockaddr_un>.size)) == 0 }
+        }
+        guard !isBound else { return true }
+        defer { close(file) }
+        return errno != EADDRINUSE
     }
 
     private static func isFree(_ port: Int, _ type: __socket_type) -> Bool {
