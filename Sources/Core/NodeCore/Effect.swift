@@ -36,7 +36,8 @@ package enum Effect: Sendable {
     case stageWrite(StageID, offset: UInt64, BufferID, overwrites: Bool, WaitToken)
     /// Chunk, hash, compress, append and fsync all that the stage holds, then forget the stage. What ends by `inlineLimit`
     /// comes back inline: the whole, or `inPlace` the patches that were written.
-    case storeStage(StageID, inPlace: Bool, inlineLimit: UInt32, WaitToken)
+    /// `isAcknowledged`: a program may have been told that these writes succeeded, so they may use the disk's reserve.
+    case storeStage(StageID, inPlace: Bool, inlineLimit: UInt32, isAcknowledged: Bool, WaitToken)
     case dropStage(StageID)
     /// Assembles bytes of a file from local chunks; answers `bytesRead` or `bytesMissing`.
     /// `under` is inline content, which fills what the extents leave open.

@@ -8,7 +8,8 @@ extension NodeState {
     /// One stage becomes chunks, with one sync. The core cannot read a buffer, so a second stage, which stays in memory, returns the bytes
     /// of inline files.
     mutating func storeContent(
-        of changes: [ChangeBatch.Change], _ payload: Payload?, offset: UInt64 = 0, inlineLimit: Int, _ progress: inout RequestProgress
+        of changes: [ChangeBatch.Change], _ payload: Payload?, offset: UInt64 = 0, inlineLimit: Int, isAcknowledged: Bool = false,
+        _ progress: inout RequestProgress
     ) throws(Interrupt) -> PackedContent {
         guard let payload else { return PackedContent(extents: []) }
         var stages: [(number: Int, limit: UInt32)] = []
@@ -20,7 +21,7 @@ extension NodeState {
             let written = requests.begin(Step(.write, number), &progress)
             let stored = requests.begin(Step(.store, number), &progress)
             deferred.append(.stageWrite(stage, offset: PackedContent.stageOffset, payload.buffer, overwrites: true, written))
-            deferred.append(.storeStage(stage, inPlace: false, inlineLimit: limit, stored))
+            deferred.append(.storeStage(stage, inPlace: false, inlineLimit: limit, isAcknowledged: isAcknowledged, stored))
         }
         var extents: [Extent] = []
         var bytes: [UInt8] = []

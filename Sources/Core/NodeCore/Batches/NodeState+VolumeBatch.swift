@@ -27,7 +27,7 @@ extension NodeState {
             limit = Int(inlineLimit(ofVolumeWith: inodes ?? 0))
             progress.session.batchInlineLimit = limit
         }
-        let content = try storeContent(of: batch.changes, payload, inlineLimit: limit, &progress)
+        let content = try storeContent(of: batch.changes, payload, inlineLimit: limit, isAcknowledged: session.mark != nil, &progress)
         guard updateVolume(session.id, { $0.isChangingVersion }) != true else { try requests.wait(for: .version(session.id)) }
         try awaitWrites(before: .batch(batch), session, &progress)
         refreshQuota(of: session)
@@ -87,7 +87,9 @@ extension NodeState {
         else { return false }
         if let disk = swim.member(settings.id)?.facts, disk.capacityBytes > 0, disk.freeBytes < diskNeeded { return false }
         guard filesLeft() >= filesNeeded else { return false }
-        return used.allocated + bytesNeeded <= quota.maximumBytes ?? .max && used.inodes + filesNeeded <= quota.maximumInodes ?? .max
+        let unseen = unseenUsage(of: session)
+        return used.allocated + unseen.bytes + bytesNeeded <= quota.maximumBytes ?? .max
+            && used.inodes + unseen.inodes + filesNeeded <= quota.maximumInodes ?? .max
     }
 }
 

@@ -259,7 +259,7 @@ extension NodeState {
                         cause: FileFailure.lostWritesCause, hint: "write the file again"))
             }
             _ = try? step(place, &progress) { node, token in
-                node.deferred.append(.storeStage(stage.id, inPlace: inPlace, inlineLimit: inlineLimit, token))
+                node.deferred.append(.storeStage(stage.id, inPlace: inPlace, inlineLimit: inlineLimit, isAcknowledged: inPlace, token))
             }
             throw .waiting
         }

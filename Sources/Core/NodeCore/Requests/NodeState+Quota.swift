@@ -30,6 +30,17 @@ extension NodeState {
     mutating func refreshQuota(of session: SessionContext) {
         guard var current = groups.with(session.group, { $0.machine.files?.namespace.settings }) ?? nil else { return }
         if session.mark?.isReplay == true { (current.maximumBytes, current.maximumInodes) = (nil, nil) }
-        _ = updateVolume(session.id) { $0.staged.setSessionQuota(bytes: current.maximumBytes, inodes: current.maximumInodes) }
+        let unseen = current.maximumBytes == nil && current.maximumInodes == nil ? (bytes: 0, inodes: 0) : unseenUsage(of: session)
+        let (bytes, inodes) = (
+            current.maximumBytes.map { $0 - min($0, unseen.bytes) }, current.maximumInodes.map { $0 - min($0, unseen.inodes) }
+        )
+        _ = updateVolume(session.id) { $0.staged.setSessionQuota(bytes: bytes, inodes: inodes) }
+    }
+
+    /// What others have added since a mount's snapshot. A mount that ignored it would acknowledge writes that it can never commit.
+    func unseenUsage(of session: SessionContext) -> (bytes: UInt64, inodes: UInt64) {
+        let own = sessions.with(session.id) { $0.resume != nil && $0.volume?.pending == nil ? $0.volume?.base.statistics : nil } ?? nil
+        guard let own, let latest = groups.with(session.group, { $0.machine.files?.namespace.statistics }) ?? nil else { return (0, 0) }
+        return (latest.allocated - min(latest.allocated, own.allocated), latest.inodes - min(latest.inodes, own.inodes))
     }
 }

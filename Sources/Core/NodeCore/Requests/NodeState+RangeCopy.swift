@@ -46,7 +46,7 @@ extension NodeState {
             progress.inlineCopy!.buffer = nil
         }
         let stored = try step(Step(.store, number), &progress) { node, token in
-            node.deferred.append(.storeStage(stage, inPlace: false, inlineLimit: 0, token))
+            node.deferred.append(.storeStage(stage, inPlace: false, inlineLimit: 0, isAcknowledged: false, token))
         }
         guard case .stored(.extents(let extents, _)) = stored else { preconditionFailure("a stage was stored as \(stored)") }
         return InlineStandIn(extents: extents, change: copy.change)

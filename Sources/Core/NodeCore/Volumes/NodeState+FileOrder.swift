@@ -86,7 +86,7 @@ extension NodeState {
         var context = session
         context.asker = nil
         requests.stores[token] = StoreInFlight(context: context, handle: handle.id)
-        deferred.append(.storeStage(stage, inPlace: handle.inode != nil, inlineLimit: limit, token))
+        deferred.append(.storeStage(stage, inPlace: handle.inode != nil, inlineLimit: limit, isAcknowledged: handle.inode != nil, token))
         _ = updateVolume(session.id) { volume in _ = volume.handles.update(handle.id) { ($0.stage, $0.store) = (nil, token) } }
         return token
     }

@@ -57,7 +57,8 @@ extension NodeState {
         case .statistics:
             refreshQuota(of: session)
             var statistics = try staged(session, operation) { (tree) throws(FileFailure) in tree.fileStatistics }
-            statistics.maximumBytes = sessions[session.id]?.volume?.staged.settings.maximumBytes
+            statistics.maximumBytes = groups.with(session.group) { $0.machine.files?.namespace.settings.maximumBytes } ?? nil
+            if statistics.maximumBytes != nil { statistics.bytes += unseenUsage(of: session).bytes }
             return .statistics(withRoom(statistics, of: session.group))
         case .make(let path, let object): return try volumeMake(path, object, session, operation)
         case .seek(let path, let offset, let hole):

@@ -28,6 +28,7 @@ final class DataPlane: Sendable {
     let bulkUpkeep = BoundedExecutor(label: "atoll.verify", width: 2)
     /// Stages by id; each has a queue of its own, so that its writes stay in order.
     private let stages = Mutex<[StageID: StageQueue]>([:])
+    private let grace: ReserveGrace
     let exchange: ChunkExchange
     let pins: PinExchange
     let collector: GarbageCollector
@@ -38,6 +39,7 @@ final class DataPlane: Sendable {
         init(_ id: StageID, store: ChunkStore) {
             queue = DispatchQueue(label: "atoll.stage.\(id.rawValue)")
             stage = Stage(store: store)
+            stage.usesReserve = true
         }
     }
 
@@ -45,6 +47,7 @@ final class DataPlane: Sendable {
         let post: @Sendable (Event) -> Void = { loop.post($0) }
         self.store = store
         content = ContentReader(store: store)
+        grace = ReserveGrace(reserveBytes: store.reserveBytes)
         self.buffers = buffers
         self.network = network
         self.logger = logger
@@ -81,8 +84,9 @@ final class DataPlane: Sendable {
             return
         }
         let entry = stage(id)
-        entry.queue.async { [post] in
+        entry.queue.async { [self] in
             do throws(StorageError) {
+                entry.stage.usesReserve = mayUseReserve(bytes.count) && entry.stage.usesReserve
                 try entry.stage.write(bytes, at: offset, overwrites: overwrites)
                 post(.stageWritten(token, ok: true, reason: ""))
             } catch {
@@ -91,14 +95,22 @@ final class DataPlane: Sendable {
         }
     }
 
+    private func mayUseReserve(_ bytes: Int) -> Bool {
+        guard let free = try? store.freeBytes(wanting: UInt64(bytes)) else { return false }
+        let verdict = grace.admit(UInt64(bytes), free: free)
+        if verdict == .firstOfShortage, let space = try? store.contentSpace() { post(.disk(capacity: space.capacity, free: space.free)) }
+        return verdict != .refused
+    }
+
     /// For so long after its content is stored a write has the processors and the disk for its entry in the log and its answer.
     private static let answerTime = DispatchTimeInterval.milliseconds(1)
 
-    func store(_ id: StageID, inPlace: Bool, inlineLimit: UInt32, _ token: WaitToken) {
+    func store(_ id: StageID, inPlace: Bool, inlineLimit: UInt32, isAcknowledged: Bool, _ token: WaitToken) {
         let entry = stage(id)
         stages.withLock { $0[id] = nil }
         entry.queue.async { [post, store] in
             do throws(StorageError) {
+                if !isAcknowledged { entry.stage.usesReserve = false }
                 post(.stageStored(token, try entry.stage.finish(inPlace: inPlace, inlineLimit: inlineLimit)))
                 entry.queue.asyncAfter(deadline: .now() + Self.answerTime) {
                     store.settleIndex()

@@ -64,6 +64,9 @@ final class Stage {
     /// The end of what was written.
     private var end: UInt64 = 0
 
+    /// Whether the chunks that it stores from now on may use the disk's reserve.
+    var usesReserve = false { didSet { if usesReserve != oldValue { stream?.ingest?.usesReserve = usesReserve } } }
+
     init(store: ChunkStore) { self.store = store }
 
     /// `overwrites`: it begins within what the file has already, written here or before.
@@ -126,7 +129,7 @@ final class Stage {
 
     private func insert(_ bytes: [UInt8], at offset: UInt64) throws(StorageError) {
         patches.insert(bytes, at: offset)
-        if patches.isFull { ticket = try ticket.merged(with: patches.spill(into: store)) }
+        if patches.isFull { ticket = try ticket.merged(with: patches.spill(into: store, usingReserve: usesReserve)) }
     }
 
     private func feed(_ bytes: SharedBytes) throws(StorageError) {
@@ -137,6 +140,7 @@ final class Stage {
             return
         }
         let ingest = ChunkIngest(store, offset: stream!.start, keeps: true)
+        ingest.usesReserve = usesReserve
         stream!.ingest = ingest
         try ingest.feed(stream!.head)
         stream!.head = []
@@ -166,11 +170,12 @@ final class Stage {
         }
         if let stream, stream.ingest == nil, !stream.head.isEmpty {
             let ingest = ChunkIngest(store, offset: stream.start, keeps: true)
+            ingest.usesReserve = usesReserve
             try ingest.feed(stream.head)
             self.stream!.ingest = ingest
         }
         try endStream()
-        ticket = try ticket.merged(with: patches.spill(into: store))
+        ticket = try ticket.merged(with: patches.spill(into: store, usingReserve: usesReserve))
         let all = ExtentList.lay(patches.stored, over: extents)
         try store.sync(through: ticket, indexes: false)
         // The first ones may have been stored long ago; from here on whoever names them has the whole grace.

@@ -87,9 +87,10 @@ struct StagePatches {
     }
 
     /// Stores the pieces in memory; they are durable when the store has synced through the ticket.
-    mutating func spill(into store: ChunkStore) throws(StorageError) -> StageTicket {
+    mutating func spill(into store: ChunkStore, usingReserve: Bool) throws(StorageError) -> StageTicket {
         guard !pieces.isEmpty else { return .durable }
         let ingest = ChunkIngest(store, policy: Self.policy)
+        ingest.usesReserve = usingReserve
         for piece in pieces {
             try ingest.seek(to: piece.start)
             try ingest.feed(piece.bytes)

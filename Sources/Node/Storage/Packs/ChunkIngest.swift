@@ -48,6 +48,7 @@ package final class ChunkIngest: @unchecked Sendable {
     private var ticket = StageTicket.durable
     private var failure: StorageError?
     private var newBytes: UInt64 = 0
+    private var mayUseReserve = false
 
     /// `offset` is where the stream begins in its file; `keeps`, whether its bytes stay in the store's cache, for whoever reads them soon.
     package init(_ store: ChunkStore, policy: ChunkPolicy = .standard, offset: UInt64 = 0, keeps: Bool = false) {
@@ -59,6 +60,12 @@ package final class ChunkIngest: @unchecked Sendable {
     }
 
     deinit { store.cache.giveBack(lent) }
+
+    /// Whether the chunks that are stored from now on may use the disk's reserve.
+    package var usesReserve: Bool {
+        get { monitor.withLock { mayUseReserve } }
+        set { monitor.withLock { mayUseReserve = newValue } }
+    }
 
     /// Takes bytes in; waits where too much is in flight. Throws what went wrong with earlier ones.
     package func feed(_ bytes: SharedBytes) throws(StorageError) {
@@ -221,7 +228,7 @@ package final class ChunkIngest: @unchecked Sendable {
         let last = cuts[cuts.count - 1]
         let isLong = store.options.directBytes.map { last.offset + UInt64(last.count) >= start + $0 } ?? false
         let mayBeDirect = isLong && last.offset < keptEnd
-        let outcome = Result { () throws(StorageError) in try store.stage(bytes, mayBeDirect: mayBeDirect) }
+        let outcome = Result { () throws(StorageError) in try store.stage(bytes, mayBeDirect: mayBeDirect, usingReserve: usesReserve) }
         if case .success(let staged) = outcome {
             for (cut, chunk) in zip(cuts, staged) where cut.offset < keptEnd {
                 store.cache.lend(chunk.reference.id, cut.parts)

@@ -48,16 +48,18 @@ extension ChunkStore {
         guard bytes.count <= ChunkPolicy.largestChunk else {
             throw .tooLarge(what: "a chunk", size: bytes.count, limit: ChunkPolicy.largestChunk)
         }
-        return try stage([bytes], mayBeDirect: false)[0]
+        return try stage([bytes], mayBeDirect: false, usingReserve: false)[0]
     }
 
     /// A few chunks with one append, each of a length that a policy allows. `mayBeDirect`: the caller lends them to the cache, and they are
     /// part of something long enough to be written past the system's.
-    package func stage(_ chunks: [SharedBytes], mayBeDirect: Bool) throws(StorageError) -> [StagedChunk] {
-        try chunks.withMemories { chunks in Result { () throws(StorageError) in try stage(chunks, mayBeDirect: mayBeDirect) } }.get()
+    package func stage(_ chunks: [SharedBytes], mayBeDirect: Bool, usingReserve: Bool = false) throws(StorageError) -> [StagedChunk] {
+        try chunks.withMemories { chunks in
+            Result { () throws(StorageError) in try stage(chunks, mayBeDirect: mayBeDirect, usingReserve: usingReserve) }
+        }.get()
     }
 
-    private func stage(_ all: [UnsafeRawBufferPointer], mayBeDirect: Bool) throws(StorageError) -> [StagedChunk] {
+    private func stage(_ all: [UnsafeRawBufferPointer], mayBeDirect: Bool, usingReserve: Bool) throws(StorageError) -> [StagedChunk] {
         let chunks = zip(SHA256.hash(each: all), all)
         var tickets: [ChunkID: StageTicket] = [:]  // looked up only
         var frames: [NewFrame] = []
@@ -75,7 +77,7 @@ extension ChunkStore {
         // The system need not keep what the cache has as it is, for readers and for other nodes.
         let isDirect = mayBeDirect && borrowed.count == 1 && frames.allSatisfy { cache.takes($0.payload.count) }
         var new: [ChunkID] = []
-        for (frame, appended) in zip(frames, try append(frames, isDirect: isDirect)) {
+        for (frame, appended) in zip(frames, try append(frames, isDirect: isDirect, usingReserve: usingReserve)) {
             tickets[frame.id] = appended.ticket
             if appended.isNew { new.append(frame.id) }
         }
@@ -84,6 +86,14 @@ extension ChunkStore {
             return StagedChunk(
                 reference: ChunkReference(id: id, length: UInt32(bytes.count)), ticket: tickets[id]!, isNew: new.contains(id))
         }
+    }
+
+    package var reserveBytes: UInt64 { options.reserveBytes }
+
+    /// The free space beyond the reserve, after evicting from the read cache if that is less than `wanted`.
+    package func freeBytes(wanting wanted: UInt64) throws(StorageError) -> UInt64 {
+        let free = try space().free
+        return free < wanted && options.readCache?.freeDisk(options.reserveBytes + wanted) == true ? wanted : free
     }
 
     /// As `known`, for a caller that has the chunk's bytes. A corrupt copy does not count, so that those bytes replace it.
