@@ -45,6 +45,7 @@ final class FileOfBytes: MountableSession {
         /// What the directory has.
         var names = ["a", "f", "z"]
         /// Answers to them stay on the way.
+        var separatesNames = false
         var holdsRenames = false
         var renames = 0
         /// They are not carried out.
@@ -141,9 +142,14 @@ final class FileOfBytes: MountableSession {
 
     private static func carryOut(_ operation: FileOperation, _ payload: ByteBuffer?, _ state: inout State) -> (FileValue, ByteBuffer?)? {
         switch operation {
-        case .stat:
+        case .stat(let path, _):
             state.stats += 1
-            return (.attributes(attributes(state)), nil)
+            var found = attributes(state)
+            // As in a listing. One file under several names would need as many links.
+            if let name = path.name, name.count == 1, name != Array("f".utf8), state.separatesNames {
+                found.inode = InodeID(1_000 + UInt64(name[0]))
+            }
+            return (.attributes(found), nil)
         case .list(_, let cookie, _):
             state.listings += 1
             let entries = state.names.map { name in

@@ -13,6 +13,7 @@ import Testing
     private func mount(from region: String) -> MountedFiles {
         var options = MountOptions(kind: .nfs, source: "nfs/test")
         options.attributeSeconds = 3_600
+        file.state.withLock { $0.separatesNames = true }
         (options.home, options.region) = ("home", region)
         return MountedFiles(endpoint: file, options: options)
     }

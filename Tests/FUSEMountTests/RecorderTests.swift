@@ -47,6 +47,7 @@ import Testing
             (.init(.release, 2), 0, 0, true, #""close","path":"file""#),
             (.init(.release, 9), 0, 0, true, nil), (.init(.flush, 2), 0, 0, true, nil), (.init(.readahead, 2), 0, 9, true, nil),
             (.init(.fsyncdir, root), 0, 0, true, #""commit""#), (.init(.fsyncdir, 2), 0, 0, true, nil),
+            (.init(.fsyncdir, root, detail: .onlyData), 0, 0, true, nil),
         ]
         let client = Trace.Client(name: "c", region: "r")
         for (subject, error, bytes, asked, expected) in cases {

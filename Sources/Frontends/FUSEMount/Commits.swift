@@ -97,7 +97,12 @@ package struct Commits: Sendable {
     package func commitInBackground(every pause: Duration) async {
         let (shortest, longest) = (Duration.seconds(2), Duration.seconds(30))
         var (limit, rest, lastCause) = (shortest, pause, "")
+        var unsynced = UnsyncedFiles()
         while (try? await Task.sleep(for: rest)) != nil {
+            for number in inodes.with({ unsynced.due(in: $0, now: .now) }) where !session.snapshot.isRecovering {
+                let isSynced = (try? await files.writer.flush(number, syncs: true)) != nil
+                if isSynced { unsynced.didSync(number, changed: inodes[number]?.changedHere) }
+            }
             guard case let snapshot = session.snapshot, snapshot.hasStaged, !snapshot.isRecovering else { continue }
             let began = ContinuousClock.now
             do throws(FileFailure) {

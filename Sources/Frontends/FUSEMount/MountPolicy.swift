@@ -19,6 +19,8 @@ protocol MountPolicy: Sendable {
 
     /// An answer to a lookup that needs no request of its own.
     func knownEntry(at place: Place, thread: Int32) async -> Entry?
+    /// The entry that the kernel gets for a lookup that has found `entry`.
+    func admit(_ entry: Entry, at place: Place, thread: Int32) async throws(FileFailure) -> Entry
     /// Call before the kernel gets the reply.
     func note(_ outcome: CallOutcome, of thread: Int32) async
     /// How many seconds the kernel may cache that a name is missing; nil if it must ask each time.

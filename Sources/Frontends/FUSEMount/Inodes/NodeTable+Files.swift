@@ -247,7 +247,7 @@ extension NodeTable {
         if !node.use.isMapped { withdraw(number) }
     }
 
-    private mutating func withdraw(_ number: UInt64) {
+    mutating func withdraw(_ number: UInt64) {
         retire(number)
         update(number) { $0.isWithdrawn = true }
         effects.append(.withdraw(number))

@@ -28,6 +28,8 @@ struct NodeTable {
         case withdraw(UInt64)
         /// `KernelCache.reconcile` must run.
         case reconcile(UInt64)
+        /// The kernel must drop these names of a node, which a request of that tick has found to be gone.
+        case expire(UInt64, [Place], asked: UInt64)
         /// Close this handle without flushing it.
         case abandon(HandleID)
         case dropOrphan(InodeID)
@@ -48,6 +50,8 @@ struct NodeTable {
     private(set) var directories = 1
     private var numbers: [InodeID: UInt64] = [:]
     private var places: [Place: UInt64] = [:]
+    /// The same names by directory. Only on a network file system.
+    private(set) var children: [UInt64: Set<[UInt8]>] = [:]
     private var next: UInt64 = 2
     /// Orders requests, replies and changes.
     private var clock: UInt64 = 0
@@ -222,15 +226,23 @@ struct NodeTable {
         if places[place] == number { return }
         lose(place)
         places[place] = number
+        if isShared { children[place.parent, default: []].insert(place.name) }
         update(number) { $0.add(place) }
     }
 
     /// The name is gone, or names something else.
     mutating func drop(_ place: Place) {
-        guard let number = places.removeValue(forKey: place) else { return }
+        guard let number = remove(place) else { return }
         update(number) { $0.remove(place) }
         let now = tick()
         update(place.parent) { $0.lostName = now }
+    }
+
+    private mutating func remove(_ place: Place) -> UInt64? {
+        if isShared, children[place.parent]?.remove(place.name) != nil, children[place.parent]?.isEmpty == true {
+            children[place.parent] = nil
+        }
+        return places.removeValue(forKey: place)
     }
 
     /// As `drop`, if the kernel has not made the change itself.
@@ -255,7 +267,7 @@ struct NodeTable {
     mutating func endIfUnused(_ number: UInt64) {
         guard let node = nodes[number], node.opens == 0, node.hidden == nil else { return }
         guard number != Self.root, node.lookups == 0 else { return nodes[number]!.endUse() }
-        for place in node.places { places[place] = nil }
+        for place in node.places { _ = remove(place) }
         nodes[number] = nil
         lostNames.forget(number)
         count(node.snapshot, -1)

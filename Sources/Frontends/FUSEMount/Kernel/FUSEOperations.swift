@@ -249,10 +249,14 @@ enum FUSEOperations {
     // MARK: Directories
 
     private static func addDirectories(_ table: inout fuse_lowlevel_ops) {
-        table.opendir = { request, number, _ in
+        table.opendir = { request, number, info in
+            // opendir(3) passes this flag. Programs also open directories that they never list.
+            let willList = info!.pointee.flags & O_NONBLOCK != 0
             FUSESession.of(request!).carryOut(request!, .init(.opendir, UInt64(number))) { asked throws(FileFailure) in
                 try await asked.session.files.policy.checkPath(to: UInt64(number))
-                asked.reply(directory: try asked.session.files.directories.open(UInt64(number)))
+                let files = asked.session.files
+                let first = willList ? try await files.directories.expireMissingNames(in: UInt64(number), files.kernel) : nil
+                asked.reply(directory: try files.directories.open(UInt64(number), first: first))
             }
         }
         table.readdir = { request, number, room, offset, info in
@@ -265,11 +269,12 @@ enum FUSEOperations {
             FUSESession.of(request!).files.directories.release(info!.pointee.fh)
             fuse_reply_err(request, 0)
         }
-        // `sync MOUNTPOINT` syncs the mount's own directory: that publishes what a volume has staged.
-        table.fsyncdir = { request, number, _, _ in
-            FUSESession.of(request!).carryOut(request!, .init(.fsyncdir, UInt64(number))) { asked throws(FileFailure) in
+        // `sync MOUNTPOINT` calls fsync(2) on the mount's own directory, which commits. SQLite calls fdatasync(2), which need not.
+        table.fsyncdir = { request, number, onlyData, _ in
+            let subject = RequestSubject(.fsyncdir, UInt64(number), detail: onlyData == 0 ? .none : .onlyData)
+            FUSESession.of(request!).carryOut(request!, subject) { asked throws(FileFailure) in
                 let files = asked.session.files
-                if asked.session.isMountRoot(UInt64(number), for: asked.thread) {
+                if onlyData == 0, asked.session.isMountRoot(UInt64(number), for: asked.thread) {
                     _ = try await files.commits.flushAndPublish(CommitOptions(message: "sync"))
                 } else {
                     try await files.opens.synchronizeNames()

@@ -102,6 +102,14 @@ final class KernelCache: Sendable {
         }
     }
 
+    func expire(_ places: [Place], of number: UInt64, asked: UInt64) async {
+        for place in places {
+            let began = inodes.tick()
+            await invalidate(place)
+            inodes.with { $0.didExpire(place, of: number, asked: asked, began: began) }
+        }
+    }
+
     /// The kernel keeps inodes until its own memory is short, and the mount must track them all. So it invalidates the oldest names.
     func evict() async {
         for (number, known) in inodes.with({ $0.evictionCandidates() }) {

@@ -41,6 +41,10 @@ final class Directories: Sendable {
         let node: UInt64
         var last = DirectoryPage()
         var snapshot: Snapshot?
+        /// `DirectoryPage.asked` of its first page.
+        var began: UInt64 = 0
+        /// The first page, if the open has fetched it.
+        var early: DirectoryPage?
     }
 
     private let calls: SessionCalls
@@ -60,11 +64,23 @@ final class Directories: Sendable {
     /// The snapshots that unfinished listings still read.
     var snapshots: [Snapshot] { state.withLock { $0.open.values.compactMap(\.snapshot) } }
 
-    func open(_ number: UInt64) throws(FileFailure) -> UInt64 {
+    /// Drops the cached names that another host has removed, and returns the first page, which shows that. The kernel locks the directory
+    /// while it is read, so only the open can wait for this. Nil if the kernel caches no name in it.
+    func expireMissingNames(in number: UInt64, _ kernel: KernelCache) async throws(FileFailure) -> DirectoryPage? {
+        guard let node = inodes.with({ $0.cachesNames(in: number, now: .now) ? $0[number] : nil }) else { return nil }
+        await hiddenNames.awaitRemovals(in: node.inode)
+        let (page, _) = try await page(of: node, after: 0, in: nil)
+        for (place, stale) in inodes.with({ $0.missingNames(in: number, endingWith: page, began: page.asked, now: .now) }) {
+            await kernel.expire([place], of: stale, asked: page.asked)
+        }
+        return page
+    }
+
+    func open(_ number: UInt64, first: DirectoryPage? = nil) throws(FileFailure) -> UInt64 {
         try inodes.with { table throws(FileFailure) in try table.beginUse(number, Self.access) }
         return state.withLock { state in
             state.next += 1
-            state.open[state.next] = Listing(node: number)
+            state.open[state.next] = Listing(node: number, early: first)
             return state.next
         }
     }
@@ -86,9 +102,21 @@ final class Directories: Sendable {
         if offset != 0, isValid, let rest = listing.last.rest(after: cookie), !rest.isEmpty || listing.last.isLast {
             return dots + listing.last.items(rest)
         }
-        if cookie == 0 { await hiddenNames.awaitRemovals(in: node.inode) }
-        let (page, snapshot) = try await page(of: node, after: cookie, in: cookie == 0 ? nil : listing.snapshot)
-        state.withLock { if $0.open[open] != nil { $0.open[open] = Listing(node: node.number, last: page, snapshot: snapshot) } }
+        let (page, snapshot): (DirectoryPage, Snapshot?)
+        if let early = listing.early, cookie == 0, .now - early.came < .seconds(1), node.touched < early.asked {
+            (page, snapshot) = (early, nil)
+        } else {
+            if cookie == 0 { await hiddenNames.awaitRemovals(in: node.inode) }
+            (page, snapshot) = try await self.page(of: node, after: cookie, in: cookie == 0 ? nil : listing.snapshot)
+        }
+        let began = cookie == 0 ? page.asked : listing.began
+        state.withLock {
+            if $0.open[open] != nil { $0.open[open] = Listing(node: node.number, last: page, snapshot: snapshot, began: began) }
+        }
+        inodes.with { table in
+            let missing = table.missingNames(in: node.number, endingWith: page, began: began, now: .now)
+            table.effects += missing.map { .expire($0.node, [$0.place], asked: began) }
+        }
         prefetcher?.didList(page, of: node.inode)
         return dots + page.items(page.page[...])
     }

@@ -27,6 +27,11 @@ struct Names: Sendable {
 
     func lookup(_ parent: UInt64, _ name: [UInt8], thread: Int32 = 0) async throws(FileFailure) -> Entry {
         let place = Place(parent: parent, name: name)
+        return try await policy.admit(try await find(place, thread: thread), at: place, thread: thread)
+    }
+
+    private func find(_ place: Place, thread: Int32) async throws(FileFailure) -> Entry {
+        let (parent, name) = (place.parent, place.name)
         if let entry = await policy.knownEntry(at: place, thread: thread) { return entry }
         for _ in 0..<SessionCalls.attempts {
             let isRetired = try await calls.resolved(parent).isRetired

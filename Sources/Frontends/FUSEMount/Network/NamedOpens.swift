@@ -44,6 +44,15 @@ final class NamedOpens: Sendable {
         await abandon(unused)
     }
 
+    /// Call before a lookup fails with ESTALE. Returns false if it must not, because it may belong to the kernel's only retry.
+    func beginRetry(of place: Place, by thread: Int32) async -> Bool {
+        guard let unused = retries.withLock({ $0.beginRetry(of: place, by: thread) }) else { return false }
+        await abandon(unused)
+        return true
+    }
+
+    func didFind(_ thread: Int32) { retries.withLock { $0.didFind(thread) } }
+
     func endExpiredRetries() async { await abandon(retries.withLock { $0.removeExpired() }) }
 
     // MARK: Opening

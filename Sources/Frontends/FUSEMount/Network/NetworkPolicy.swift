@@ -26,6 +26,23 @@ final class NetworkPolicy: MountPolicy {
         await opens.entry(at: place, thread: thread) { place.isDatabaseLog ? nil : await prefetcher.entry(at: place) }
     }
 
+    /// The kernel answers a rename between two names of one inode by itself (`vfs_rename` in fs/namei.c). If another host has made that
+    /// rename and the old name is still cached, both hosts would succeed. So the new name leads to a new inode. An open file must keep its
+    /// inode; the kernel is then made to look up all names of the call again.
+    func admit(_ entry: Entry, at place: Place, thread: Int32) async throws(FileFailure) -> Entry {
+        let freshness = inodes.freshness(asked: 0)
+        if let separate = inodes.with({ $0.separateFromStaleNames(entry, at: place, freshness) }) { return separate }
+        if inodes.with({ $0.hasStaleName(entry) }) {
+            inodes.with { $0.expireNames(of: entry.number, except: place) }
+            if await opens.beginRetry(of: place, by: thread) {
+                inodes.with { $0.forget(entry.number, 1) }
+                throw .refused(.stale, "look up", "another host has renamed it")
+            }
+        }
+        if entry.attributes.type != .directory { opens.didFind(thread) }
+        return entry
+    }
+
     func note(_ outcome: CallOutcome, of thread: Int32) async { await opens.note(outcome, of: thread) }
 
     /// Another host may be about to create the file that a program polls for.

@@ -30,6 +30,10 @@ struct OpenRetries {
         var isSent = false
         /// The thread's last lookup since.
         var lookedUp: Place?
+        /// The thread has not looked up a file or a missing name since.
+        var isWalking = true
+        /// The name whose lookup caused it, until that is repeated.
+        var refused: Place?
         let since = ContinuousClock.now
 
         /// The name at which the retry's path has ended, unless the thread has looked up another since.
@@ -65,10 +69,23 @@ struct OpenRetries {
         return []
     }
 
+    /// Returns the files that are of no more use, or nil if the thread may be retrying already.
+    mutating func beginRetry(of place: Place, by thread: Int32) -> [Prepared]? {
+        if let retry = retries[thread], !retry.isExpired, retry.isWalking || retry.refused == place {
+            retries[thread]?.refused = nil
+            return nil
+        }
+        guard retries.count < Self.capacity else { return nil }
+        return add(Retry(names: [place], refused: place), for: thread)
+    }
+
+    mutating func didFind(_ thread: Int32) { if !retries.isEmpty { retries[thread]?.isWalking = false } }
+
     /// The thread's call may have ended, or may go on to create the file.
     mutating func didMiss(_ thread: Int32) -> [Prepared] {
         guard let prepared = retries[thread]?.prepared else { return [] }
         (retries[thread]!.stale, retries[thread]!.prepared, retries[thread]!.names) = (nil, [], [])
+        (retries[thread]!.isWalking, retries[thread]!.refused) = (false, nil)
         return prepared
     }
 

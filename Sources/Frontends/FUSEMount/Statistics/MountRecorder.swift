@@ -109,14 +109,14 @@ package final class MountRecorder: Sendable {
         switch (subject.request, subject.detail) {
         case (.lookup, _) where asked: event.verb = error == 0 ? .stat : .missing
         case (.getattr, _) where asked: event.verb = .stat
-        case (.readdir, _) where asked: event.verb = .list
+        case (.readdir, _) where asked, (.opendir, _) where asked: event.verb = .list
         case (.open, .opens(let writing)): event.verb = writing ? .create : .open
         case (.create, _): event.verb = .create
         case (.read, .at(let offset)) where bytes > 0: (event.verb, event.offset) = (.read, offset)
         case (.write, .at(let offset)) where bytes > 0: (event.verb, event.offset) = (.write, offset)
         case (.fsync, _): event.verb = .sync
         // `sync MOUNTPOINT`.
-        case (.fsyncdir, _) where subject.number == NodeTable.root: return Trace.Event(at: .zero, client: 0, verb: .commit)
+        case (.fsyncdir, .none) where subject.number == NodeTable.root: return Trace.Event(at: .zero, client: 0, verb: .commit)
         case (.release, _): event.verb = .close
         case (.mkdir, _): event.verb = .mkdir
         case (.unlink, _), (.rmdir, _): event.verb = .remove

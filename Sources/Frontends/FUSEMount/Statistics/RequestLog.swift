@@ -19,6 +19,8 @@ struct RequestSubject: Sendable {
     enum Detail: Sendable {
         case none
         case opens(writing: Bool)
+        /// Of a sync: fdatasync(2).
+        case onlyData
         /// Where in the file.
         case at(UInt64)
         /// The new name.

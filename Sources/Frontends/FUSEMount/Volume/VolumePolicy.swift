@@ -15,6 +15,7 @@ struct VolumePolicy: MountPolicy {
     let hiddenNames: HiddenNames
 
     func knownEntry(at place: Place, thread: Int32) -> Entry? { nil }
+    func admit(_ entry: Entry, at place: Place, thread: Int32) -> Entry { entry }
     func note(_ outcome: CallOutcome, of thread: Int32) {}
 
     func cacheMissing(_ place: Place, asked: UInt64) -> Double? {
