@@ -181,6 +181,7 @@ package struct NodeState {
             upkeepDue(into: &effects)
             expireVersions(into: &effects)
             renewHolds(into: &effects)
+            watchSilentClients(into: &effects)
             effects.append(.startTimer(.housekeeping, generation: 0, at: now + .seconds(1)))
         }
     }

@@ -166,6 +166,7 @@ enum OpenAPISchemas {
             "user_id": {"type": "integer"}, "group_id": {"type": "integer"}, "idle_limit_ms": {"type": "integer", "default": 600000},
             "attribute_cache_ms": {"type": "integer", "default": 3000},
             "commit_every_s": {"type": "integer", "description": "volumes: the node commits what is staged this often; files open for writing are left out until closed or synced"},
+            "commit_when_silent": {"type": "string", "description": "resumable sessions: after 40 s without a request, the node commits with this message"},
             "keep_numbers": {"type": "boolean", "description": "volumes: files created in the session keep their inode numbers after a commit"},
             "claim": {"type": "integer", "description": "volumes: the claim under which an exclusive writer's session writes"},
             "keep_snapshot": {"type": "boolean", "description": "volumes: commits do not change the session's view; only a reload does"},

@@ -32,7 +32,12 @@ extension MountRun {
         var options = Self.sessionOptions(found.id.kind)
         options.version = try await connection.client.resolve(optional: settings.version(), in: found.id)
         (options.readOnly, options.requireLocal) = (settings.readOnly, settings.requireLocal)
-        let nodes = RegionNodes(connection.client, region: try await connection.client.status().region.name)
+        let cluster = try await connection.client.status()
+        // Older nodes refuse the option.
+        if found.id.kind == .volume, settings.commitEvery != 0, cluster.supportsSilentCommits {
+            options.silentCommitMessage = "recovered from a mount that stopped responding (\(name.prefix(400)))"
+        }
+        let nodes = RegionNodes(connection.client, region: cluster.region.name)
         var (claim, start) = (ExclusiveClaim?.none, tagged)
         do {
             let left = try await leftBehind(found, options, nodes, connection)

@@ -21,15 +21,17 @@ struct MountSessionDelegate: SessionDelegate {
     func completed(_ operation: FileOperation, _ outcome: FileOutcome, node: String) {
         RequestTrace.current?.add(operation, outcome.cost, outcome.waits, by: node)
         guard case .receipt(let receipt) = outcome.value, !receipt.conflicts.isEmpty else { return }
-        if let conflict = receipt.conflicts.last(where: \.isSetAside) {
-            let text = "changes under \(conflict.path) were not published; \(FileFailure.setAside(conflict).cause)"
-            return Terminal.error(MountNotice.conflict.line("\(text); see `atoll volume conflicts \(volume)`"))
-        }
+        if let conflict = receipt.conflicts.last(where: \.isSetAside) { return report(setAside: conflict) }
         var seen: Set<String> = []
         let all = receipt.conflicts.map { String($0.path.description.prefix(200)) }.filter { seen.insert($0).inserted }
         let paths = all.prefix(3).joined(separator: ", ") + (all.count > 3 ? " and \(all.count - 3) more" : "")
         let advice = receipt.conflicts.contains { $0.index > 0 } ? "; `atoll volume conflicts` lists what was replaced" : ""
         Terminal.error(MountNotice.conflict.line("\(receipt.version) overrode another client's change to \(paths)\(advice)"))
+    }
+
+    func report(setAside conflict: ConflictSummary) {
+        let text = "changes under \(conflict.path) were not published; \(FileFailure.setAside(conflict).cause)"
+        Terminal.error(MountNotice.conflict.line("\(text); see `atoll volume conflicts \(volume)`"))
     }
 
     func refused(_ operation: FileOperation, _ failure: FileFailure, node: String) {

@@ -49,7 +49,10 @@ package enum Unmount {
         guard let there = point.mounted, there.isOurs else { return try await run(point, lazy: lazy) }
         if let process = MountProcess.serving(there, at: point) { return try await unmount(point, of: process, lazy: lazy, force: force) }
         KilledMount.release(MountRecord.read(point))
-        if MountRecord.read(point)?.process.state == .gone { return try await run(point, lazy: lazy) }
+        // A mount that is killed in its first moments has a journal, but no record yet.
+        if MountRecord.read(point).map({ $0.process.state == .gone }) ?? Leftover.exists(at: point) {
+            return try await run(point, lazy: lazy)
+        }
         try detach(point, lazily: lazy, force: force)
         guard !there.isReadOnly, MountPoint.path(ofDevice: there.device) == nil else { return }
         throw CommandFailure(

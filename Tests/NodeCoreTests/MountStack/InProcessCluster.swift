@@ -45,6 +45,7 @@ final class InProcessCluster: @unchecked Sendable {
     private var choose: (FileOperation, inout SeededGenerator) -> Fault? = { _, _ in nil }
     private var isStopped = false
     private var deathCount = 0
+    private var clockOffset: Int64 = 0
     private var tokens: [ObjectIdentifier: TestToken] = [:]
     /// Nodes stay down while this is false.
     private var restartsNodes = true
@@ -106,6 +107,17 @@ final class InProcessCluster: @unchecked Sendable {
 
     /// Fails the calls to the first region.
     func breakConnections() { lock.withLock { for node in 0..<nearNodes { failCalls(to: node) } } }
+
+    /// Moves the wall clocks on, and lets the cluster run for a moment in each hour.
+    func pass(hours: Int) { for _ in 0..<hours { stepClocks(by: 3_600) } }
+
+    func stepClocks(by seconds: Int64) {
+        paused { cluster in
+            clockOffset += seconds
+            for node in 0...farNode where cluster.hosts[node].isUp { cluster.setClock(of: node, offBy: clockOffset) }
+            cluster.run(for: .seconds(12))
+        }
+    }
 
     func restart() { lock.withLock { restartsNodes = true } }
 
@@ -233,17 +245,18 @@ final class InProcessCluster: @unchecked Sendable {
     /// A session as a mount opens it, by default of the volume. It continues what `journal` has saved.
     func endpoint(
         on node: Int = 0, of filesystem: FilesystemID? = nil, readOnly: Bool = false, journal: JournalFile? = nil, claim: UInt64 = 0,
-        log: @escaping @Sendable (String) -> Void = { _ in }
+        commitsWhenSilent: Bool = false, log: @escaping @Sendable (String) -> Void = { _ in }
     ) async throws -> SessionEndpoint {
         let filesystem = filesystem ?? volume
         var options = SessionOptions(readOnly: readOnly, idleLimit: .seconds(86_400))
         (options.keepsNumbers, options.keepsSnapshot, options.claim) = (true, filesystem.kind == .volume, claim)
+        if commitsWhenSilent { options.silentCommitMessage = "silent" }
         if filesystem.kind == .nfs { (options.attributeCache, options.asksOnce) = (.zero, true) }
         let indices = node < nearNodes ? (0..<nearNodes).map { (node + $0) % nearNodes } : [node]
         let token = TestToken()
         let nodes = Nodes(region: "test", candidates: indices.map { Node(cluster: self, index: $0, token: token) })
         let first = nodes.candidates[0]
-        let rebuilt = try await journal?.rebuildSession(on: first, of: filesystem, options: options)
+        let rebuilt = try await journal?.recover(on: first, of: filesystem, options: options).session
         let session = if let rebuilt { rebuilt } else { try await first.open(filesystem, options: options, within: .seconds(30)) }
         let close = FileOperation.close(handle: .longestOpen, abandon: false)
         while rebuilt != nil, (try? await first.perform(close, session: session, payload: nil, within: .seconds(30))) != nil {}

@@ -196,7 +196,7 @@ import Testing
             try await mount.put([2], as: "staged")
             cluster.killRegion(restarts: false)
             let other = TestMount(try await cluster.endpoint(on: 3))
-            cluster.paused { $0.run(for: HoldTable.lease + .seconds(60)) }
+            cluster.pass(hours: Int(WriterTerms.journalLeases) + 2)
             try await other.put([3], as: "file")
             try await other.commit()
             await other.endpoint.end()

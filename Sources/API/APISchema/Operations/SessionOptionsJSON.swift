@@ -25,6 +25,7 @@ extension SessionOptions: JSONEncodable {
                 $0.field("succeeds_session", identifier: succeeds.session.rawValue)
             }
             if let formerToken { $0.field("former_token_sha256", formerToken.hex) }
+            if let silentCommitMessage { $0.field("commit_when_silent", silentCommitMessage) }
             if let commitEvery { $0.field("commit_every_s", commitEvery.inNanoseconds / 1_000_000_000) }
         }
     }
@@ -55,6 +56,10 @@ extension SessionOptions: JSONEncodable {
             succeeds = SessionPredecessor(node: NodeID(node), session: SessionID(try json.identifier("succeeds_session")))
         }
         if json["former_token_sha256"] != nil { formerToken = try json.digest("former_token_sha256") }
+        if json["commit_when_silent"] != nil { silentCommitMessage = try json.string("commit_when_silent") }
+        guard silentCommitMessage?.utf8.count ?? 0 <= APILimits.messageBytes else {
+            throw JSON.invalid("commit_when_silent", "must be at most \(APILimits.messageBytes) bytes")
+        }
         let seconds = try json.unsigned("commit_every_s", default: 0)
         guard seconds <= 3_600 else { throw JSON.invalid("commit_every_s", "must be at most 3600; 0 for never") }
         if seconds > 0 { commitEvery = .seconds(Int64(seconds)) }

@@ -16,6 +16,8 @@ package struct NodeReport: Sendable, Hashable {
     package var groups: [GroupReport]
     /// The cluster's feature level, and the highest that the node supports; nil from a node that predates feature levels.
     package var featureLevel: UInt64?
+    package var supportsExclusiveWriters: Bool { featureLevel ?? 0 >= 16 }
+    package var supportsSilentCommits: Bool { featureLevel ?? 0 >= 17 }
     package var supportedFeatureLevel: UInt64?
     /// Nil from a node of an older version.
     package var certificateExpiry: CertificateExpiry?

@@ -104,3 +104,19 @@ package struct CheckpointPage: Hashable, Sendable, XDRCodable {
         for _ in 0..<(try reader.count()) { parts.append(Array(try reader.opaque())) }
     }
 }
+
+/// A commit that a node has made for a client that had stopped responding. It is the reply to the first part of that client's checkpoint.
+package struct SilentCommit: Hashable, Sendable, XDRCodable {
+    /// It has the changes up to this sequence number.
+    package var sequence: UInt64
+    package var version: VersionID
+
+    package init(sequence: UInt64, version: VersionID) { (self.sequence, self.version) = (sequence, version) }
+
+    package func encode(to writer: inout XDRWriter) {
+        writer.write(sequence)
+        writer.write(version)
+    }
+
+    package init(from reader: inout XDRReader) throws(XDRError) { self.init(sequence: try reader.uint64(), version: try reader.value()) }
+}

@@ -33,6 +33,9 @@ package struct SessionOptions: Hashable, Sendable {
     /// Volumes: what is staged is committed by the node this often, 1 s to 1 h; nil (default) never. Files
     /// open for writing are left out until they are closed or synced.
     package var commitEvery: Duration?
+    /// Resumable sessions: if the client stops responding, the node commits its closed and synced files as a recovery, with this message.
+    /// Requires feature level 17.
+    package var silentCommitMessage: String?
     /// Volumes: an object that the session made keeps its number when a commit gives it one of the volume's, as long as
     /// the session lasts (of the last 262,144 of them). Mounts want it: programs tell files apart by their numbers.
     package var keepsNumbers = false

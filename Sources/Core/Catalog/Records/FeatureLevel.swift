@@ -82,10 +82,13 @@ package struct FeatureLevel: Hashable, Comparable, Sendable, CustomStringConvert
     /// Volume commits that merge a file's content and each of its attributes separately.
     package static let separateMerges = FeatureLevel(16)
 
+    /// Holds that outlast a week of operation, commits that a node makes for a silent mount, and their withdrawal for a successor.
+    package static let writerHolds = FeatureLevel(17)
+
     /// The level of a node that declares none: that of the first release.
     package static let baseline = FeatureLevel(4)
     /// The highest level that this program supports.
-    package static let newest = FeatureLevel(16)
+    package static let newest = FeatureLevel(17)
 
     package static func < (a: FeatureLevel, b: FeatureLevel) -> Bool { a.rawValue < b.rawValue }
     package var description: String { "\(rawValue)" }

@@ -20,7 +20,7 @@ extension NamespaceState {
             guard info.flags.contains(.setsAside) else { throw refusal }
             return conflictLog.setAside(as: changes.base)?.reason ?? .fenced
         }
-        guard info.flags.contains(.recovered) else { return nil }
+        guard info.flags.contains(.recovered) || unseenRecoveries.contains(where: \.isOwn) else { return nil }
         // Without the base, nothing shows that the directories are unchanged.
         guard let base = history[changes.base] else { return .outdated }
         return Footprint(changes).hasChanged(from: base.tree, to: tree) ? .outdated : nil
@@ -31,11 +31,6 @@ extension NamespaceState {
         throws(NamespaceError) -> VolumeCommit
     {
         let earlier = conflictLog.setAside(as: changes.base)
-        guard earlier != nil || conflictLog.setAsideCount < ConflictLog.setAsideMax else {
-            throw NamespaceError(
-                .quotaExceeded, object: "commit", cause: "the volume already keeps \(ConflictLog.setAsideMax) sets of changes aside",
-                hint: "apply or discard some with `atoll volume conflicts`")
-        }
         let (current, base) = (tree, history[changes.base] ?? history.latest)
         tree = base.tree
         var merge = VolumeMerge(state: self, changes: changes, stamp: stamp)
@@ -43,14 +38,10 @@ extension NamespaceState {
         self = merge.state
 
         let id = VersionID(version.rawValue + 1)
-        let top = tree.commonDirectory(of: Footprint(changes).directories + (earlier?.losing.map { [$0.id] } ?? []))
-        var conflict = ConflictRecord(
-            id: 0, path: Array((tree.path(of: top) ?? []).suffix(ConflictRecord.pathBytes)), reason: reason, version: id, time: stamp.time,
-            author: info.author, losing: tree.inode(top).map { ConflictRecord.Losing(version: id, id: top, inode: $0) })
-        conflict.base = earlier?.base ?? base.id
+        let directories = Footprint(changes).directories + (earlier?.losing.map { [$0.id] } ?? [])
         if let earlier { conflictLog.remove(earlier.id) }
         // Before the versions are added, because each applies the retention limits.
-        conflict.id = conflictLog.append(conflict, limit: settings.conflictsKept)
+        let conflict = try keepAside(tree, as: id, on: earlier?.base ?? base.id, in: directories, for: reason, by: info, at: stamp.time)
 
         let message = String(decoding: info.message.utf8.prefix(1_000), as: UTF8.self)
         var kept = CommitInfo(session: info.session, author: info.author, message: "set aside, never current: \(message)")
@@ -62,6 +53,31 @@ extension NamespaceState {
         return VolumeCommit(
             version: id, digest: record.digest, renumbering: outcome.renumbering, conflicts: [conflict], filesChanged: outcome.filesChanged,
             bytesAdded: outcome.bytesAdded)
+    }
+
+    /// Adds the conflict that pins `version`, whose tree is `work`, and the version that it was made on.
+    @discardableResult
+    mutating func keepAside(
+        _ work: NamespaceTree, as version: VersionID, on base: VersionID, in directories: [InodeID], for reason: ConflictReason,
+        by info: CommitInfo, at time: WallTime
+    ) throws(NamespaceError) -> ConflictRecord {
+        guard conflictLog.setAsideCount < ConflictLog.setAsideMax else {
+            throw NamespaceError(
+                .quotaExceeded, object: "commit", cause: "the volume already keeps \(ConflictLog.setAsideMax) sets of changes aside",
+                hint: "apply or discard some with `atoll volume conflicts`")
+        }
+        let top = work.commonDirectory(of: directories)
+        var conflict = ConflictRecord(
+            id: 0, path: Array((work.path(of: top) ?? []).suffix(ConflictRecord.pathBytes)), reason: reason, version: version, time: time,
+            author: info.author, losing: work.inode(top).map { ConflictRecord.Losing(version: version, id: top, inode: $0) })
+        conflict.base = base
+        conflict.id = conflictLog.append(conflict, limit: settings.conflictsKept)
+        return conflict
+    }
+
+    /// The conflict that has the changes of a session on `version`, if those were set aside.
+    package func conflict(ofSessionOn version: VersionID) -> ConflictRecord? {
+        history.isSetAside(version) ? conflictLog.setAside(as: version) : nil
     }
 
     /// Publishes work that was set aside, as an ordinary commit on the version that it was made on.

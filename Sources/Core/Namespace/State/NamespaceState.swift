@@ -31,6 +31,8 @@ package struct NamespaceState: Sendable {
     package internal(set) var writers = WriterTable()
     /// Versions that sessions stand on, ascending. The owner of this state sets them, and encodes them in its snapshots.
     package private(set) var heldVersions: [VersionID] = []
+    /// Of the session whose commit is being applied, newest first. The owner of this state sets them for that one command.
+    package var unseenRecoveries: [UnseenRecovery] = []
     /// Within a batch: what it made last.
     var lastCreated: InodeID?
     /// A private copy in which a volume session stages: new inodes get provisional ids.

@@ -67,9 +67,11 @@ extension NamespaceState {
                 state.lastChange = min(max(state.lastChange, changes.highestChangeID), state.lastChange + (1 << 32))
             }
             let stamp = state.stamp(context)
-            if let reason = try state.reasonToSetAside(changes, info) {
+            let withdrawn = try state.withdrawingRecoveries(before: changes, info, at: context.time)
+            if let reason = try (withdrawn ?? state).reasonToSetAside(changes, info) {
                 return .committed(try state.setAside(changes, for: reason, info, stamp))
             }
+            if let withdrawn { state = withdrawn }
             var merge = VolumeMerge(state: state, changes: changes, stamp: stamp)
             let outcome = try merge.run()
             var refused = outcome.conflicts.map(\.path) + merge.overlaps

@@ -88,6 +88,10 @@ package enum NodeMutant: Hashable, Sendable {
     case recoveryUnchecked
     /// A commit carries the current claim instead of its session's.
     case formerWriterAdmitted
+    /// Recovered changes stay published when a successor that lacks them changes the same directories.
+    case successorIgnored
+    /// A commit that changes only a file's mode also restores its old content.
+    case attributesMergedWithContent
     /// The node reports every file of a mount as unchanged after a reload.
     case changesUnnoticed
     /// Reclaiming a lock reports success without transferring the lock.

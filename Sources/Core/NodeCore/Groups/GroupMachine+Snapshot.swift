@@ -25,11 +25,14 @@ extension GroupMachine {
     private static let receiptFormat: UInt32 = 8
     /// With held content, and only if there is some. Its other optional tables may be empty.
     private static let contentFormat: UInt32 = 9
+    /// With writers' terms or recovered commits, and only if there are some. Its other optional tables may be empty.
+    private static let termsFormat: UInt32 = 10
     private static let pieceLimit = 64 << 20
 
     /// The oldest format that holds this machine.
     private var snapshotFormat: UInt32 {
         guard let files else { return Self.format }
+        if files.holds.hasTerms { return Self.termsFormat }
         if !files.holds.content.isEmpty { return Self.contentFormat }
         if !files.receipts.isEmpty { return Self.receiptFormat }
         if !files.replaced.isEmpty { return Self.replacingFormat }
@@ -53,6 +56,7 @@ extension GroupMachine {
             if format >= Self.replacingFormat { head.write(files.replaced) }
             if format >= Self.receiptFormat { head.write(files.receipts) }
             if format >= Self.contentFormat { head.write(UInt32(files.holds.content.pieceCount)) }
+            if format >= Self.termsFormat { files.holds.encodeTerms(to: &head) }
             // At the end, and only where there are some: who does not know them reads what is without.
             if !files.delegations.isEmpty { head.write(files.delegations) }
         } else {
@@ -95,7 +99,7 @@ extension GroupMachine {
         var head = XDRReader(try reader.next(limit: Self.pieceLimit))
         let format = try head.uint32()
         let unknown = XDRError.badValue(what: "format of a snapshot", value: UInt64(format))
-        guard (Self.format...Self.contentFormat).contains(format) else { throw unknown }
+        guard (Self.format...Self.termsFormat).contains(format) else { throw unknown }
         self.init()
         guard try head.bool() else {
             guard format == Self.format else { throw unknown }
@@ -114,6 +118,7 @@ extension GroupMachine {
         let replaced: ReplacedSessions = format >= Self.replacingFormat ? try head.value() : ReplacedSessions()
         let receipts: ChangeReceipts = format >= Self.receiptFormat ? try head.value() : ChangeReceipts()
         let contentPieces = format >= Self.contentFormat ? try head.uint32() : 0
+        if format >= Self.termsFormat { try holds.restoreTerms(from: &head) }
         let delegations: DelegationTable = head.remaining > 0 ? try head.value() : DelegationTable()
         try head.finish()
         try uploads.restore { () throws(XDRError) in try reader.next(limit: CommitUploads.partBytes) }

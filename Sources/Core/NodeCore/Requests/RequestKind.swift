@@ -36,6 +36,7 @@ enum BackgroundWork {
     case awaitChunks(GroupID, VersionID, [ChunkReference])
     /// What a session has staged, committed for it (`SessionOptions.commitEvery`).
     case commitSession(SessionID)
+    case commitForSilentClient(SessionID)
     /// Renews or releases the hold of a resumable session.
     case hold(SessionID, GroupID, HoldRequest, HoldAction)
     /// Parts of a commit that will not be published.

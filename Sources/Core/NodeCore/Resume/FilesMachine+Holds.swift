@@ -23,6 +23,9 @@ extension FilesMachine {
             holds.release(request, at: time)
             return .done
         }
+        if request.writer?.silentAfter != nil, request.order < holds[request.id]?.order ?? 0 {
+            return .failed(FileFailure(.busy, operation: "commit", object: "\(filesystem)", cause: "its client has moved to another node"))
+        }
         // A version that was dropped before its hold arrived is replaced by the newest, on which the session takes its next checkpoint.
         let versions = request.versions.map { namespace.history.contains($0) ? $0 : namespace.version }
         guard holds.renew(request, versions: versions, commits: action != .renew, at: time), let hold = holds[request.id] else {
@@ -45,10 +48,15 @@ extension FilesMachine {
         case .commit(let number, let body):
             guard number > hold.fence else { return outcome(of: number...number, in: hold) }
             namespace.hold(holds.versions, pruningAt: nil)
+            namespace.unseenRecoveries = holds.recoveries(unseenBy: request.id)
+            defer { namespace.unseenRecoveries = [] }
             let result = try perform(FilesCommand(stamp: nil, at: time, body: body), adopting: &adopting)
             var version: VersionID?
             if case .committed(let commit) = result { version = commit.version }
             holds.record(request.id, number: number, version: version, result: result.xdrBytes)
+            if let record = version.flatMap({ namespace.history[$0] }), record.isSetAside || record.info.flags.contains(.recovered) {
+                holds.recordRecovery(request, number: number, as: record, at: time)
+            }
             return result
         }
     }

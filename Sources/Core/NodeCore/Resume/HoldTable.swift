@@ -1,35 +1,7 @@
 import Catalog
-package import Primitives
-
-/// What a resumable session asks its volume to keep for a successor.
-package struct HoldRequest: Hashable, Sendable, XDRCodable {
-    /// Random. Only the session's client knows it.
-    var id: UInt64
-    /// Seals the session's checkpoints. The first request of a hold sets it.
-    var key: Digest
-    /// The highest sequence number that the session has seen. A session that has been succeeded has a lower one, and is ignored.
-    var order: UInt64
-    /// The versions that the client's checkpoints refer to.
-    var versions: [VersionID]
-    /// The client's checkpoint includes the commits up to this number.
-    var acknowledged: UInt64
-
-    package func encode(to writer: inout XDRWriter) {
-        writer.write(id)
-        writer.write(key)
-        writer.write(order)
-        writer.write(versions)
-        writer.write(acknowledged)
-    }
-}
-
-extension HoldRequest {
-    package init(from reader: inout XDRReader) throws(XDRError) {
-        self.init(
-            id: try reader.uint64(), key: try reader.value(), order: try reader.uint64(), versions: try reader.array(limit: 4),
-            acknowledged: try reader.uint64())
-    }
-}
+import FileAPI
+import Namespace
+import Primitives
 
 /// The replicated state of a volume's resumable sessions: the versions that they stand on, the chunks that their checkpoints have staged,
 /// and the outcome of each one's last commit.
@@ -45,34 +17,57 @@ struct HoldTable: Sendable {
         var fence: UInt64 = 0
         /// Until the client has acknowledged it. `version` is nil if the commit failed or the lease has lapsed.
         var outcome: (number: UInt64, version: VersionID?, result: [UInt8])?
+        var terms: WriterTerms?
 
         var keepsVersions: Bool { !versions.isEmpty || outcome?.version != nil }
+
+        /// How long it is remembered without versions; nil for ever.
+        fileprivate var memory: Duration? { outcome == nil ? .seconds(86_400) : terms == nil ? nil : .seconds(30 * 86_400) }
+
+        /// Whether the session began, or reloaded, between the death of that mount and the publication of its changes.
+        fileprivate func isSuccessor(of recovered: RecoveredCommit) -> Bool {
+            guard let terms, let loaded = versions.first else { return false }
+            return loaded < recovered.version && terms.loaded >= recovered.interrupted
+        }
     }
 
     /// A hold that is not renewed keeps its versions this long.
     static let lease = Duration.seconds(3_600)
-    /// It is forgotten after this time, unless it has an outcome.
-    private static let memory = Duration.seconds(86_400)
     static let capacity = 65_536
+    private static let recoveriesMax = 64
 
     /// Only holds that keep versions have content.
     private(set) var content = HeldContent()
     private var holds = OrderedTable<UInt64, Hold>()
+    /// Oldest first. Each is kept for a lease, and then for as long as a successor lacks it.
+    private var recoveries: [RecoveredCommit] = []
     /// No hold lapses or is forgotten before this time.
     private var nextLapse = WallTime(nanoseconds: .min)
 
-    var isEmpty: Bool { holds.isEmpty }
+    var isEmpty: Bool { holds.isEmpty && recoveries.isEmpty }
+    var hasTerms: Bool { !recoveries.isEmpty || holds.contains { $0.value.terms != nil } }
 
     subscript(id: UInt64) -> Hold? { holds[id] }
 
     /// Ascending and distinct.
     var versions: [VersionID] {
         var found = OrderedTable<VersionID, Bool>()
-        for (_, hold) in holds {
+        for (id, hold) in holds {
             for version in hold.versions { found[version] = true }
             if let version = hold.outcome?.version { found[version] = true }
+            for unseen in recoveries(unseenBy: id, hold) { (found[unseen.version], found[unseen.previous]) = (true, true) }
         }
         return found.keys
+    }
+
+    /// The recovered changes that the session's next commit must not be mixed with, newest first.
+    func recoveries(unseenBy id: UInt64) -> [UnseenRecovery] { holds[id].map { recoveries(unseenBy: id, $0) } ?? [] }
+
+    private func recoveries(unseenBy id: UInt64, _ hold: Hold) -> [UnseenRecovery] {
+        guard let terms = hold.terms, !hold.versions.isEmpty, terms.silent != nil || !recoveries.isEmpty else { return [] }
+        var unseen = recoveries.filter { $0.hold != id && hold.isSuccessor(of: $0) }.map { UnseenRecovery($0.version, isOwn: false) }
+        if let silent = terms.silent { unseen.append(UnseenRecovery(silent.commit.version, isOwn: true)) }
+        return unseen.sorted { $0.version > $1.version }
     }
 
     func hasLapsed(at time: WallTime) -> Bool {
@@ -86,20 +81,30 @@ struct HoldTable: Sendable {
         nextLapse = WallTime(nanoseconds: .max)
         for (id, var hold) in holds {
             if hold.keepsVersions, hold.renewed + Self.lease <= time {
-                (hold.versions, hasLapsed) = ([], true)
-                hold.outcome?.version = nil
+                if hold.terms?.leasesLeft ?? 0 > 0 {
+                    hold.terms?.leasesLeft -= 1
+                    hold.renewed = time
+                } else {
+                    (hold.versions, hasLapsed) = ([], true)
+                    hold.outcome?.version = nil
+                    content.drop(id)
+                }
                 holds[id] = hold
-                content.drop(id)
             }
             if hold.keepsVersions {
                 nextLapse = min(nextLapse, hold.renewed + Self.lease)
-            } else if hold.outcome == nil {
-                if hold.renewed + Self.memory <= time {
+            } else if let memory = hold.memory {
+                if hold.renewed + memory <= time {
                     _ = holds.remove(id)
                 } else {
-                    nextLapse = min(nextLapse, hold.renewed + Self.memory)
+                    nextLapse = min(nextLapse, hold.renewed + memory)
                 }
             }
+        }
+        let holds = holds
+        recoveries.removeAll { recovered in
+            recovered.published + Self.lease <= time
+                && !holds.contains { $0.key != recovered.hold && $0.value.isSuccessor(of: recovered) }
         }
         return hasLapsed
     }
@@ -110,11 +115,22 @@ struct HoldTable: Sendable {
             guard holds.count < (commits ? Self.capacity : Self.capacity / 2) || dropLapsed() else { return false }
             holds[request.id] = Hold(key: request.key, order: 0, versions: [], renewed: time)
         }
+        var returned: VersionID?
         _ = holds.update(request.id) { hold in
             guard request.order >= hold.order else { return }
+            if let writer = request.writer {
+                let loaded = hold.versions.first == versions.first ? hold.terms?.loaded : nil
+                hold.terms = WriterTerms(loaded: loaded ?? time, leasesLeft: WriterTerms.leases(for: writer), silent: hold.terms?.silent)
+                if let silent = hold.terms?.silent, silent.number <= request.acknowledged {
+                    hold.terms?.silent = nil
+                    if writer.interrupted == nil { returned = silent.commit.version }
+                }
+            }
             (hold.order, hold.versions, hold.renewed) = (request.order, versions, time)
             if let outcome = hold.outcome, outcome.number <= request.acknowledged { hold.outcome = nil }
         }
+        // The mount was not dead, so that was a commit like any other.
+        if let returned { recoveries.removeAll { $0.version == returned } }
         if holds[request.id]?.keepsVersions == false { content.drop(request.id) }
         nextLapse = WallTime(nanoseconds: .min)
         return true
@@ -147,6 +163,17 @@ struct HoldTable: Sendable {
         _ = holds.update(id) { ($0.fence, $0.outcome) = (number, (number, version, result)) }
         nextLapse = WallTime(nanoseconds: .min)
     }
+
+    /// Call after a commit of a dead or silent client's changes has added `version`.
+    mutating func recordRecovery(_ request: HoldRequest, number: UInt64, as version: VersionRecord, at time: WallTime) {
+        guard let interrupted = request.writer?.interrupted else { return }
+        if let sequence = request.writer?.silentAfter {
+            _ = holds.update(request.id) { $0.terms?.silent = (number, SilentCommit(sequence: sequence, version: version.id)) }
+        }
+        guard !version.isSetAside else { return }
+        let recovered = RecoveredCommit(version: version.id, hold: request.id, interrupted: interrupted, published: time)
+        recoveries = recoveries.suffix(Self.recoveriesMax - 1) + [recovered]
+    }
 }
 
 extension HoldTable: XDRCodable {
@@ -178,6 +205,19 @@ extension HoldTable: XDRCodable {
             if try reader.bool() { hold.outcome = (try reader.uint64(), try reader.optional(), []) }
             holds[id] = hold
         }
+    }
+
+    func encodeTerms(to writer: inout XDRWriter) {
+        for (_, hold) in holds { writer.write(hold.terms) }
+        writer.write(recoveries)
+    }
+
+    mutating func restoreTerms(from reader: inout XDRReader) throws(XDRError) {
+        for id in holds.keys {
+            let terms: WriterTerms? = try reader.optional()
+            _ = holds.update(id) { $0.terms = terms }
+        }
+        recoveries = try reader.array(limit: Self.recoveriesMax)
     }
 
     mutating func restoreContent(piece: [UInt8]) throws(XDRError) { try content.restore(piece: piece) }

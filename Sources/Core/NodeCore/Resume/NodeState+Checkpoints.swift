@@ -106,7 +106,7 @@ extension NodeState {
 
     // MARK: Holds
 
-    func holdRequest(_ id: SessionID) -> HoldRequest? {
+    func holdRequest(_ id: SessionID, commit: (info: CommitInfo, number: UInt64)? = nil) -> HoldRequest? {
         guard let session = sessions[id], let resume = session.resume, let volume = session.volume else { return nil }
         var versions = [resume.confirmed?.anchor ?? volume.origin.version]
         if let offered = resume.offered?.summary.anchor, offered != versions[0] { versions.append(offered) }
@@ -115,7 +115,9 @@ extension NodeState {
             versions.append(volume.version)
         }
         let acknowledged = ResumeState.logNumbers(ofCommit: resume.confirmed?.commit ?? 0).upperBound
-        return HoldRequest(id: resume.id, key: resume.proposedKey, order: resume.sequence, versions: versions, acknowledged: acknowledged)
+        return HoldRequest(
+            id: resume.id, key: resume.proposedKey, order: resume.order, versions: versions, acknowledged: acknowledged,
+            writer: holdWriter(of: session, commit: commit))
     }
 
     private func keeps(_ version: VersionID, in group: GroupID) -> Bool {
@@ -140,7 +142,11 @@ extension NodeState {
                 let isCurrent =
                     hold.versions == request.versions || !hold.versions.isEmpty && !request.versions.allSatisfy(history.contains)
                 let hasOldOutcome = hold.outcome.map { $0.number <= request.acknowledged && $0.version != nil } ?? false
-                if isCurrent, !hasOldOutcome, renewal(of: id) == .renew, civil < hold.renewed + HoldTable.lease / 4 { continue }
+                // A successor announces itself, so that the node of its predecessor does not commit for a silent client.
+                let first = sessions.with(id) { $0.resume?.firstOrder } ?? nil
+                let hasTerms =
+                    request.writer.map { hold.terms?.leasesLeft == WriterTerms.leases(for: $0) && hold.order >= first ?? 0 } ?? true
+                if isCurrent, hasTerms, !hasOldOutcome, renewal(of: id) == .renew, civil < hold.renewed + HoldTable.lease / 4 { continue }
             }
             renewHold(id, into: &effects)
         }

@@ -27,7 +27,8 @@ extension NodeState {
         }
         if isResumable == false, case .resume(.restore) = operation { try makeResumable(id, operation) }
         guard sessions.with(id, { $0.resume != nil }) == true else { throw refusal(.invalid, operation, "the session is not resumable") }
-        let earlier = sessions.update(id) { $0.resume?.admit(mark, operation) } ?? nil
+        let time = civil
+        let earlier = sessions.update(id) { $0.resume?.admit(mark, operation, at: time) } ?? nil
         if let earlier { do throws(FileFailure) { return try earlier.get() } catch { throw .failure(error) } }
         do throws(Interrupt) {
             try requireCheckpointOfView(id, operation, progress)
@@ -77,7 +78,10 @@ extension NodeState {
         switch step {
         case .begin:
             if sessions[session.id]?.resume == nil { try makeResumable(session.id, operation) }
-            _ = sessions.update(session.id) { $0.resume?.isAdopted = true }
+            let interrupted = sessions[session.id].flatMap {
+                $0.volume?.changes ?? 0 > 0 ? $0.resume?.interrupted ?? lastChange(of: $0) : nil
+            }
+            _ = sessions.update(session.id) { ($0.resume!.isAdopted, $0.resume!.interrupted) = (true, interrupted) }
             guard let resume = sessions[session.id]?.resume else { throw .failure(unexpected(operation)) }
             let attempt = sessions[session.id]?.volume?.pending?.number ?? 0
             return .bytes(ResumeStart(sequence: resume.sequence, attempt: attempt).xdrBytes)
@@ -89,7 +93,7 @@ extension NodeState {
         case .settle(let number): return try settleAttempt(number, session, &progress)
         case .checkpoint(let part): return .bytes(try checkpointPage(from: part, session, &progress, into: &effects).xdrBytes)
         case .confirm: try confirmCheckpoint(session, into: &effects)
-        case .restore(let part): try restore(part, session)
+        case .restore(let part): if let silent = try restore(part, session) { return .bytes(silent.xdrBytes) }
         case .attempt(let number):
             guard !session.options.readOnly, number < 1 << 62, sessions[session.id]?.volume?.pending == nil else {
                 throw refusal(.invalid, operation, "the session cannot have made this commit")
@@ -126,7 +130,8 @@ extension NodeState {
         throws(Interrupt)
     {
         guard session.mark != nil, progress.commit.placements == nil, progress.commit.offer.replaces == nil else { return }
-        guard sessions[session.id]?.volume?.pending == nil, sessions[session.id]?.resume?.isBehindCommit == false else {
+        let isCheckpointed = sessions[session.id]?.resume?.isBehindCommit == false
+        guard sessions[session.id]?.volume?.pending == nil, isCheckpointed || progress.commit.isBackground else {
             throw refusal(.busy, operation, "the previous commit has not been settled and checkpointed")
         }
         // A replay finds the tree that a commit published from the open files' states alone.
@@ -154,7 +159,7 @@ extension NodeState {
         _ = sessions.update(session.id) { $0.resume?.lacksContent = false }
     }
 
-    private mutating func settleAttempt(_ number: UInt64, _ session: SessionContext, _ progress: inout RequestProgress) throws(Interrupt)
+    mutating func settleAttempt(_ number: UInt64, _ session: SessionContext, _ progress: inout RequestProgress) throws(Interrupt)
         -> FileValue
     {
         if let attempt = sessions[session.id]?.volume?.pending, attempt.number == number, let request = holdRequest(session.id) {
@@ -173,7 +178,8 @@ extension NodeState {
 
     // MARK: Rebuilding
 
-    private mutating func restore(_ part: [UInt8], _ session: SessionContext) throws(Interrupt) {
+    /// For the first part, returns the commit that a node has made since for the checkpoint's client.
+    private mutating func restore(_ part: [UInt8], _ session: SessionContext) throws(Interrupt) -> SilentCommit? {
         let operation = FileOperation.resume(.restore([]))
         guard let files = groups[session.group]?.machine.files, var volume = sessions[session.id]?.volume, volume.handles.isEmpty,
             sessions[session.id]?.resume?.confirmed == nil
@@ -184,12 +190,14 @@ extension NodeState {
             guard anchor <= files.namespace.version else {
                 throw refusal(.unavailable, operation, "\(anchor) has not reached this node yet")
             }
+            let silent = files.holds[id]?.terms?.silent?.commit
             guard let record = files.namespace.history[anchor] else {
+                if let silent { return silent }
                 throw refusal(.notFound, operation, "the volume no longer keeps \(anchor)")
             }
             let reader = CheckpointReader(first: part, id: id, anchor: record, now: now)
             _ = sessions.update(session.id) { $0.resume?.restoring = reader }
-            return
+            return silent
         }
         let key = files.holds[reader.id]?.key
         guard key != nil || !reader.needsKey(for: part) else {
@@ -210,6 +218,7 @@ extension NodeState {
             (client.resume!.id, client.resume!.confirmed, client.resume!.isRestored) = (reader.id, reader.summary, true)
             client.resume!.lacksContent = !volume.staged.tree.records.isIdentical(to: volume.base.records) || !volume.openFiles.isEmpty
         }
+        return nil
     }
 
     mutating func reopen(_ shown: InodeID, _ session: SessionContext) throws(Interrupt) -> FileValue {

@@ -21,6 +21,16 @@ struct ResumeState {
     private var floor: UInt64 = 0
     private var results = OrderedTable<UInt64, Result<FileValue, FileFailure>>()
 
+    /// Ranks the sessions of one hold. A replay counts only with its first number, because its client may give it up and go back.
+    private(set) var order: UInt64 = 0
+    private(set) var firstOrder: UInt64 = 0
+    /// A client has used the session for more than a replay.
+    private(set) var isInUse = false
+    /// The time of the last change, and what it was when a new client adopted the changes of a dead one.
+    private(set) var lastChange: WallTime?
+    var interrupted: WallTime?
+    var silence = ClientSilence()
+
     /// The last commit that was published, by its sequence number.
     private(set) var published: (number: UInt64, receipt: CommitReceipt)?
     /// The client's checkpoint, and a newer one that it is fetching.
@@ -37,6 +47,7 @@ struct ResumeState {
     var generation: UInt64 = 0
 
     var isRenewing = false
+    var isCommittingSilently = false
     var isReleased = false
     /// The hold is not renewed before this time, so that a commit can carry the renewal instead.
     var nextRenewal = Instant.zero
@@ -50,8 +61,11 @@ struct ResumeState {
     var isBehindCommit: Bool { published?.number ?? 0 > confirmed?.commit ?? 0 }
 
     /// The result that the change had before, or a refusal if its client no longer waits for it. Nil if it is to be applied.
-    mutating func admit(_ mark: SequenceMark, _ operation: FileOperation) -> Result<FileValue, FileFailure>? {
+    mutating func admit(_ mark: SequenceMark, _ operation: FileOperation, at time: WallTime) -> Result<FileValue, FileFailure>? {
         (sequence, floor) = (max(sequence, mark.number), max(floor, mark.floor))
+        if firstOrder == 0 { (firstOrder, order) = (mark.number, mark.number) }
+        if !mark.isReplay { (order, isInUse) = (sequence, true) }
+        if operation.changesTree { lastChange = mark.isReplay ? min(mark.time, time) : time }
         while let first = results.first, first.key < floor { _ = results.removeFirst() }
         if let result = results[mark.number] { return result }
         guard mark.number >= floor else {
@@ -70,6 +84,17 @@ struct ResumeState {
         let receipt = CommitReceipt(
             version: commit.version, digest: commit.digest, conflicts: commit.conflicts.map(ConflictSummary.init), completeRegions: [],
             changes: max(1, commit.filesChanged))
-        published = (number, receipt)
+        (published, interrupted) = ((number, receipt), nil)
+    }
+}
+
+extension FileOperation {
+    /// A replay gives these their original times.
+    fileprivate var changesTree: Bool {
+        switch self {
+        case .resume, .write, .commit, .open: false
+        case .flush, .sync, .close: true
+        default: isChange
+        }
     }
 }

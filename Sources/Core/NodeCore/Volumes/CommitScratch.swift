@@ -27,6 +27,9 @@ struct CommitScratch {
     /// The regions that were asked to confirm the commit. Their positions number the steps, because the plan may change meanwhile.
     private var askedRegions: [RegionID] = []
 
+    /// No part of the change set has been proposed.
+    var isUnsent: Bool { pending == nil && publication?.upload == nil }
+
     /// The step that waits for a region to apply the commit. Nil if the region was not asked.
     func confirmation(by region: RegionID) -> Step? { askedRegions.firstIndex(of: region).map { Step(.applied, $0, in: .region) } }
 

@@ -13,7 +13,9 @@ extension NodeState {
         var form: VolumeChanges.Form = supports(.incrementalCommits) ? .incremental : .original
         if options.ifUnchanged, supports(.conditionalRemovals) { form = .conditional }
         if supports(.mergedLinks) { form = options.ifUnchanged ? .conditionalKeepingLinks : .keepingLinks }
-        if supports(.separateMerges) { form = options.ifUnchanged ? .conditionalSeparating : .separating }
+        if supports(.separateMerges), settings.mutant != .attributesMergedWithContent {
+            form = options.ifUnchanged ? .conditionalSeparating : .separating
+        }
         let sendsPatches = form.isIncremental && !progress.commitsWholeContent
         _ = updateVolume(session.id) {
             $0.commitForm = form

@@ -72,6 +72,10 @@ extension NodeState {
                 _ = updateVolume(session.id) { volume in for id in volume.openFiles.ids { volume.openFiles.settle(id, in: work.tree) } }
             }
         }
+        // A proposal that waits in a broken link cannot be cancelled. Sessions with a hold or a journal resolve theirs later.
+        if progress.commit.isUnsent, session.mark == nil, volume.journal == nil, isLeaderInDoubt(session.group) {
+            _ = try patientReadIndex(session.group, &progress, into: &effects)
+        }
         let pending = try publish(session, operation, placed, &progress)
         if isWrittenAhead { throw journalAttempt(session, operation) }
         let (outcome, index) = try settle(pending, session, operation, in: .main, &progress)
@@ -91,6 +95,10 @@ extension NodeState {
                 version: outcome.version, digest: outcome.digest,
                 conflicts: conflicts.map(ConflictSummary.init), completeRegions: complete,
                 changes: max(1, outcome.filesChanged)))
+    }
+
+    private func isLeaderInDoubt(_ group: GroupID) -> Bool {
+        groups.with(group) { hosted in hosted.leader.map { swim.member($0)?.status != .alive } ?? true } ?? false
     }
 
     /// The session's change set, encoded; nil if it is empty.
@@ -180,8 +188,10 @@ extension NodeState {
         let files = try latest(session, operation)
         progress.commit.notePublished(files.version)
         try waitForWhole(files.version, options.wait, session, &progress)
+        // The node may have committed for the client, and had its changes set aside.
+        let setAside = sessions[session.id]?.volume.flatMap { files.conflict(ofSessionOn: $0.version) }
         return CommitReceipt(
-            version: files.version, digest: files.history.latest.digest, conflicts: [],
+            version: files.version, digest: files.history.latest.digest, conflicts: setAside.map { [ConflictSummary($0)] } ?? [],
             completeRegions: regionsWhole(files.version, session.group), changes: 0)
     }
 

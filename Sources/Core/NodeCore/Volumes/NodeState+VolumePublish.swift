@@ -135,7 +135,7 @@ extension NodeState {
             body = .namespace(NamespaceCommand(whole, context: context))
         }
         var stamp: ClientStamp?
-        if let mark = session.mark, let request = holdRequest(session.id) {
+        if let mark = session.mark, let request = holdRequest(session.id, commit: (work.info, mark.number)) {
             let numbers = ResumeState.logNumbers(ofCommit: mark.number)
             body = .hold(request, .commit(number: isRetry ? numbers.upperBound : numbers.lowerBound, body))
         } else {

@@ -58,7 +58,7 @@ extension APIRoutes {
     private static let sessionFields = [
         "read_only", "version", "user_id", "group_id", "idle_limit_ms", "attribute_cache_ms", "require_local", "keep_numbers", "ask_once",
         "wait_for_closes", "tell_waits", "start_at", "succeeds_node", "succeeds_session", "commit_every_s",
-        "keep_snapshot", "snapshot_version", "own_versions", "former_token_sha256", "claim",
+        "keep_snapshot", "snapshot_version", "own_versions", "former_token_sha256", "claim", "commit_when_silent",
     ]
 
     private func openSession(_ request: APIRequest) async throws -> Response {

@@ -68,7 +68,7 @@ extension World {
         settings.raft.mutant = mutant?.raft
         // A log segment must hold the largest append, and simulated disks have segments as small as 512 KiB.
         if options.storage == .real { settings.raft.maximumAppendBytes = 256 << 10 }
-        settings.mutant = mutant?.node
+        settings.mutant = mutant?.node ?? nodeMutant
         settings.revealsDroppedVersions = true
         let seeds = (0..<options.nodeCount).filter { $0 != index }.prefix(16).map(Self.peer)
         // Who joins later knows no founders, only whom to ask.

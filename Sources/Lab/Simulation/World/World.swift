@@ -55,6 +55,8 @@ struct World {
 
     let options: WorldOptions
     let mutant: Mutant?
+    /// For scripted runs, which have their own checks.
+    var nodeMutant: NodeMutant?
     /// Makes disks with the storage's own code. Most mutants of the world keep the stand-in.
     let makeStorage: WorldStorageMaker?
     var usesRealStorage: Bool { options.storage == .real && mutant?.needsStandIn != true }

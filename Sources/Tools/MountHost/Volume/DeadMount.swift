@@ -80,7 +80,9 @@ struct DeadMount {
             if recovered.hasLoss {
                 outcome.loss =
                     "its session has ended: "
-                    + (recovered.session == nil ? "uncommitted changes are lost" : "changes after its last sync are lost")
+                    + (recovered.session == nil && recovered.committed == nil
+                        ? "uncommitted changes are lost" : "changes after its last sync are lost")
+                    + ", unless its node has committed them (see `atoll volume history`)"
             }
         } catch {
             await nodes.shutdown()
@@ -113,6 +115,12 @@ struct DeadMount {
             await endpoint?.end(closes: false)
             await nodes.shutdown()
             throw error
+        }
+        if outcome.setAside == nil, let conflict = recovered.setAside {
+            outcome.setAside = conflict
+            MountSessionDelegate(volume: left.record.filesystem).report(setAside: conflict)
+        } else if let version = recovered.committed {
+            Terminal.error("the cluster has already committed the changes of the previous mount here, as \(version)")
         }
         // Before the hold is released, which has the commit's outcome.
         left.remove()

@@ -101,7 +101,8 @@ extension MountRun {
         if recovered.hasLoss {
             Terminal.error(
                 "warning: the node at \(address) no longer has the session of the previous mount here; "
-                    + (left.journal == nil ? "any uncommitted changes are lost" : "the changes after its last sync are lost"))
+                    + (left.journal == nil ? "any uncommitted changes are lost" : "the changes after its last sync are lost")
+                    + ", unless that node has committed them")
         }
         if let loss = left.unreportedLoss { Terminal.error("warning: the previous mount here had lost changes: \(Terminal.escaped(loss))") }
         guard let (node, status) = recovered.session, try await canContinue(status.session, of: left, on: node) else {

@@ -18,6 +18,9 @@ struct Leftover {
         var session: (node: RegionNodes.Node, status: SessionStatus)?
         /// The mount had changes that neither its node nor its journal has any more.
         var hasLoss = false
+        /// The mount's node has committed its changes as this version, or has set them aside.
+        var committed: VersionID?
+        var setAside: ConflictSummary?
     }
 
     let point: MountPoint
@@ -74,20 +77,24 @@ struct Leftover {
     /// It throws if changes may exist and cannot be recovered now.
     func recover(from former: RegionNodes.Node, near: RegionNodes.Node, options: SessionOptions) async throws(FileFailure) -> Recovered {
         let live = try await liveStatus(on: former, near: near)
+        var recovered = Recovered(hasLoss: live == nil && journal?.hasUnsavedChanges ?? true)
         if let live {
             let status = try await former.closeFiles(of: live)
             if status.staged > 0 { return Recovered(session: (former, status)) }
+            if status.origin?.ownVersions.isEmpty == false {
+                recovered.setAside = try await former.conflict(settingAside: status.version, in: status.session)
+            }
             // The hold has the outcome of the commit that the journal may name.
             if journal?.hasSavedChanges != true {
                 _ = try? await former.client.perform(.resume(.release), session: status.session, within: .seconds(2))
             }
             await former.close(status.session)
         }
-        var recovered = Recovered(hasLoss: live == nil && journal?.hasUnsavedChanges ?? true)
-        if let filesystem = FilesystemID(record.filesystem),
-            let session = try await journal?.rebuildSession(on: near, of: filesystem, options: withClaim(options))
-        {
-            recovered.session = (near, try await near.closeFiles(of: try await near.status(of: session)))
+        guard let filesystem = FilesystemID(record.filesystem), let journal else { return recovered }
+        switch try await journal.recover(on: near, of: filesystem, options: withClaim(options)) {
+        case .nothingSaved: break
+        case .rebuilt(let session): recovered.session = (near, try await near.closeFiles(of: try await near.status(of: session)))
+        case .committed(let version, let conflict): (recovered.committed, recovered.setAside) = (version, conflict)
         }
         return recovered
     }

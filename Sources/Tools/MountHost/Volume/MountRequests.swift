@@ -23,6 +23,8 @@ struct MountReply {
     /// With a tag: the version that it had before, and the commits of others that the mount does not show.
     var previousVersion: VersionID?
     var warning: String?
+    /// With a status: why background commits are refused.
+    var commitError: String?
     /// With a status, and when they were requested.
     var followers: FollowerList?
 
@@ -34,6 +36,7 @@ struct MountReply {
             writer.field("uncached_chunks", uncachedChunks)
             if let previousVersion { writer.field("previous_version", previousVersion.rawValue) }
             if let warning { writer.field("warning", warning) }
+            if let commitError { writer.field("commit_error", commitError) }
             followers?.writeFields(to: &writer)
             switch result {
             case .success(let value): writer.field("outcome", FileOutcome(value: value, cost: OperationCost()))
@@ -63,6 +66,7 @@ extension MountReply {
         volume = try FilesystemReport(json: report)
         (cacheBytes, uncachedChunks) = (json["cache_bytes"]?.uint64, json["uncached_chunks"]?.uint64 ?? 0)
         (previousVersion, warning) = (json["previous_version"]?.uint64.map(VersionID.init), json["warning"]?.text)
+        commitError = json["commit_error"]?.text
         if json["followers"] != nil { followers = try FollowerList(json: json) }
         if let outcome = json["outcome"] {
             result = .success(try FileOutcome(json: outcome).value)
@@ -115,6 +119,7 @@ struct MountRequestHandler: Sendable {
         } catch { result = .failure(error) }
         var reply = MountReply(volume: current, result: result, usage: usage, cacheBytes: files.hasDiskCache ? settings.cache.limit : nil)
         if usage != nil {
+            reply.commitError = endpoint.commitRefusal?.cause
             reply.uncachedChunks = await files.countUncachedChunks()
             reply.followers = try? await nodes.node(endpoint.link.node.address).probe.followers(of: volume.id)
         }

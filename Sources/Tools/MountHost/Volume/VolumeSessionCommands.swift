@@ -127,7 +127,7 @@ package enum VolumeSessionCommands {
         }
         guard case .session(let status) = try await reply.value(command) else { return true }
         if case .failure(let failure)? = reply.usage { warnUnmeasured(failure) }
-        show(status, reply.volume, usage: try? reply.usage?.get(), followers: reply.followers, json)
+        show(status, reply.volume, usage: try? reply.usage?.get(), followers: reply.followers, commitError: reply.commitError, json)
         return true
     }
 
@@ -170,7 +170,8 @@ package enum VolumeSessionCommands {
     }
 
     private static func show(
-        _ status: SessionStatus, _ volume: FilesystemReport, usage: VolumeUsage?, followers: FollowerList? = nil, _ json: Bool
+        _ status: SessionStatus, _ volume: FilesystemReport, usage: VolumeUsage?, followers: FollowerList? = nil,
+        commitError: String? = nil, _ json: Bool
     ) {
         guard !json else {
             return Show.json { writer in
@@ -178,6 +179,7 @@ package enum VolumeSessionCommands {
                     $0.field("volume", volume)
                     $0.field("session", status)
                     if let usage { $0.field("usage", usage) }
+                    if let commitError { $0.field("commit_error", commitError) }
                     followers?.writeFields(to: &$0)
                 }
             }
@@ -190,6 +192,7 @@ package enum VolumeSessionCommands {
         Terminal.line("This session reads \(reads); the newest known here is \(status.latest).")
         Terminal.line(
             status.staged == 0 ? "Nothing is staged." : "\(status.staged) \(status.staged == 1 ? "change is" : "changes are") staged.")
+        if let commitError { Terminal.line("Commits fail: \(Terminal.escaped(commitError)). So does fsync, until one succeeds.") }
         if let writer = status.writer { Terminal.line("Its exclusive writer is \(Terminal.escaped(writer.name)).") }
         if let usage {
             let history = "\(Show.bytes(usage.historyBytes)) in \(RetentionText.versions(usage.versions))"

@@ -1,7 +1,7 @@
 import CLinux
 package import FileAPI
 import Foundation
-package import Primitives
+import Primitives
 import Synchronization
 
 /// The copy of a volume session's checkpoint and journal on the local disk: a private directory with a log and a spool.
@@ -132,26 +132,11 @@ package final class JournalFile: Sendable {
         }
     }
 
-    /// Opens a session with the state that an earlier process has saved here. Nil if it has saved nothing.
-    package func rebuildSession(on node: any SessionNode, of filesystem: FilesystemID, options: SessionOptions)
-        async throws(FileFailure) -> SessionID?
-    {
+    /// What an earlier process has saved here.
+    func savedLog() throws(FileFailure) -> JournalLog {
         let (left, isUsed) = state.withLock { ($0.left, $0.isUsed) }
         guard !isUsed else { throw FileFailure(.busy, operation: "recover", object: path, cause: "a session of this process has used it") }
-        let log = try left.get()
-        guard !log.checkpoint.isEmpty else { return nil }
-        let session = try await node.open(filesystem, options: options, within: .seconds(10))
-        // Above every number that the lost session or an earlier recovery has used.
-        let microseconds = UInt64(clamping: WallTime.current.nanoseconds / 1_000)
-        var replay = SessionReplay(node, session: session, after: max(min(log.sequence, 1 << 61) + (1 << 32), microseconds))
-        do throws(FileFailure) {
-            try await replay.restore(log.checkpoint)
-            try await replay.replay(log.entries)
-        } catch {
-            await node.close(session)
-            throw error
-        }
-        return session
+        return try left.get()
     }
 
     // MARK: Saving

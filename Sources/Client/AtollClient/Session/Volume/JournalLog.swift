@@ -17,7 +17,7 @@ struct JournalLog: Sendable {
 
     var checkpoint: [KeptWrite] = []
     var entries: [SessionJournal.Entry] = []
-    /// The highest sequence number that the session has used.
+    /// No change in the log has a higher sequence number.
     var sequence: UInt64 = 0
 
     var writes: [KeptWrite] { checkpoint + entries.flatMap(\.content) }

@@ -165,8 +165,10 @@ extension SessionEndpoint {
                 continue
             }
 
-            let recorded = state.withLock { state in
-                state.isPresent(link) ? state.record(operation, payload, result, at: time) : nil
+            let recorded = state.withLock { state -> Result<FileReply, FileFailure>? in
+                guard state.isPresent(link) else { return nil }
+                state.volume.lastJournaled = max(state.volume.lastJournaled, sent?.number ?? 0)
+                return state.record(operation, payload, result, at: time)
             }
             switch recorded {
             case nil: continue

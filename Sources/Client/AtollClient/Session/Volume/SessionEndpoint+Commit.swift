@@ -10,6 +10,7 @@ import Synchronization
 extension SessionEndpoint {
     /// Bytes of a checkpoint that stay in memory if there is a spool.
     private static let checkpointMemory = 16 << 20
+    private static let firstAttempt = Duration.seconds(4)
     /// Names the committer in the volume's history.
     private static let process = "\(ProcessInfo.processInfo.hostName.prefix(64)):\(getpid())"
 
@@ -18,10 +19,10 @@ extension SessionEndpoint {
         switch operation {
         case .commit(let options):
             // A user's request keeps its message.
-            let isBackground = options.leavesOutOpenFiles
-            return .receipt(
-                try await commit(
-                    isBackground || delegate.clientName != nil ? signed(options) : options, until: end, reportsLoss: !isBackground))
+            guard !options.leavesOutOpenFiles else { return .receipt(try await commitInBackground(signed(options), until: end)) }
+            var earlier: CommitReceipt?
+            let named = delegate.clientName != nil ? signed(options) : options
+            return .receipt(try await commitOnRequest(named, until: end, reportsLoss: true, earlier: &earlier))
         case .reload(let mode, let discard): return .session(try await reload(mode, discard: discard, until: end))
         default: return try await once(operation, until: end)
         }
@@ -121,7 +122,8 @@ extension SessionEndpoint {
         var earlier: CommitReceipt?
         while true {
             do throws(FileFailure) {
-                return try await commit(signed(options), until: end ?? .now + Self.longest, reportsLoss: reportsLoss, earlier: &earlier)
+                return try await commitOnRequest(
+                    signed(options), until: end ?? .now + Self.longest, reportsLoss: reportsLoss, earlier: &earlier)
             } catch {
                 guard !Task.isCancelled, [.unavailable, .timedOut, .overloaded].contains(error.code) else { throw error }
                 delegate.willRetry(after: error)
@@ -133,10 +135,33 @@ extension SessionEndpoint {
         }
     }
 
-    private func commit(_ options: CommitOptions, until end: ContinuousClock.Instant, reportsLoss: Bool) async throws(FileFailure)
-        -> CommitReceipt
+    /// No caller receives a refusal, so the next sync does.
+    private func commitInBackground(_ options: CommitOptions, until end: ContinuousClock.Instant) async throws(FileFailure) -> CommitReceipt
     {
         var earlier: CommitReceipt?
+        do throws(FileFailure) { return try await commit(options, until: end, reportsLoss: false, earlier: &earlier) } catch {
+            if [.quotaExceeded, .noSpace, .tooLarge, .permissionDenied, .notPermitted, .readOnly, .corrupt].contains(error.code) {
+                state.withLock { $0.volume.commitRefusal = error }
+            }
+            throw error
+        }
+    }
+
+    /// Changes wait during a commit. If a short attempt is not enough, they therefore go on until a leader has responded.
+    private func commitOnRequest(
+        _ options: CommitOptions, until end: ContinuousClock.Instant, reportsLoss: Bool, earlier: inout CommitReceipt?
+    )
+        async throws(FileFailure) -> CommitReceipt
+    {
+        if .now + Self.firstAttempt * 2 < end, state.withLock({ $0.volume.isResumable }) {
+            do throws(FileFailure) {
+                return try await commit(options, until: .now + Self.firstAttempt, reportsLoss: reportsLoss, earlier: &earlier)
+            } catch {
+                guard error.code == .timedOut, !Task.isCancelled else { throw error }
+                delegate.willRetry(after: error)
+                guard (try? await once(.resume(.prepareReload(.latest, discard: true)), until: end)) != nil else { throw error }
+            }
+        }
         return try await commit(options, until: end, reportsLoss: reportsLoss, earlier: &earlier)
     }
 
@@ -161,8 +186,10 @@ extension SessionEndpoint {
                     if !isReplaced, ![.unavailable, .timedOut, .overloaded].contains(error.code), !Task.isCancelled {
                         _ = try? await settleAttempt(link, end)
                     }
-                    guard .now < end, !Task.isCancelled, isReplaced || error.code == .unavailable && exchange(&mayRetry, with: false)
-                    else { throw error }
+                    // The node may have committed for this client while it was silent, which needs a checkpoint first.
+                    if error.code == .busy { state.withLock { $0.volume.wantsCheckpoint = $0.volume.isResumable } }
+                    let isPassing = error.code == .unavailable || error.code == .busy
+                    guard .now < end, !Task.isCancelled, isReplaced || isPassing && exchange(&mayRetry, with: false) else { throw error }
                 }
             }
         }
@@ -195,7 +222,7 @@ extension SessionEndpoint {
             if state.volume.isResumable { state.volume.journal.beginAttempt(number, at: time) }
         } note: { state, value in
             state.volume.hasStaged = state.files.values.contains { !$0.unflushed.isEmpty }
-            (state.volume.hasSynced, state.volume.isRecovered) = (false, false)
+            (state.volume.hasSynced, state.volume.isRecovered, state.volume.commitRefusal) = (false, false, nil)
             if case .receipt(let receipt) = value, receipt.changes == 0 { state.volume.journal.dropAttempt() }
         }
         guard case .receipt(let receipt) = value else { throw Self.unexpectedReply(.commit(options)) }
@@ -310,6 +337,7 @@ extension SessionEndpoint {
             guard state.isPresent(link) else { return }
             (state.volume.isResumable, state.volume.wantsCheckpoint) = (true, true)
             state.volume.sequence = max(state.volume.sequence, start.sequence)
+            state.volume.lastJournaled = state.volume.sequence
             if start.attempt > 0 { state.volume.journal.beginAttempt(start.attempt, at: .current) }
         }
     }

@@ -7,6 +7,13 @@ import Synchronization
 
 extension SessionEndpoint {
     package func persist() async throws(FileFailure) {
+        try await saveChanges()
+        if let commitRefusal { throw commitRefusal }
+    }
+
+    package var commitRefusal: FileFailure? { state.withLock { $0.volume.commitRefusal } }
+
+    private func saveChanges() async throws(FileFailure) {
         let isNeeded = state.withLock { state -> Bool in
             guard journalFile != nil, state.volume.isResumable, state.volume.hasStaged, state.volume.loss == nil else { return false }
             state.volume.hasSynced = true
@@ -65,11 +72,11 @@ extension SessionEndpoint.State {
         guard volume.hasSynced else { return .clear(hasUnsavedChanges: volume.hasStaged) }
         let serial = saved?.journal == volume.journalNumber ? saved?.serial : nil
         guard let checkpoint = volume.checkpoint, volume.journal.tear == nil else {
-            return .incomplete(attempt: serial == nil ? nil : volume.journal.attempt, sequence: volume.sequence)
+            return .incomplete(attempt: serial == nil ? nil : volume.journal.attempt, sequence: volume.lastJournaled)
         }
         let entries = volume.journal.entries(after: serial ?? 0)
         return .append(
-            JournalLog(checkpoint: serial == nil ? checkpoint : [], entries: entries, sequence: volume.sequence),
+            JournalLog(checkpoint: serial == nil ? checkpoint : [], entries: entries, sequence: volume.lastJournaled),
             JournalFile.Position(journal: volume.journalNumber, serial: entries.last?.serial ?? serial ?? 0),
             hasUnsavedChanges: files.values.contains { !$0.unflushed.isEmpty })
     }

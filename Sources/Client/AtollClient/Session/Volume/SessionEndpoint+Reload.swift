@@ -102,7 +102,7 @@ extension SessionEndpoint {
             state.volume.follow(status)
             state.volume.plainVersion = state.files.isEmpty ? status.version : nil
             (state.volume.hasStaged, state.volume.loss, state.volume.lostView) = (false, nil, nil)
-            (state.volume.isRecovered, state.volume.setAside) = (false, nil)
+            (state.volume.isRecovered, state.volume.setAside, state.volume.commitRefusal) = (false, nil, nil)
         }
         _ = try? await saveJournal()
         return status

@@ -22,6 +22,14 @@ struct SessionReplay {
         for part in checkpoint { try await send(.resume(.restore(Array(buffer: try await part.bytes()))), at: .current) }
     }
 
+    /// Restores the first part of a checkpoint. Returns the commit that a node has made since for its client, if there is one.
+    mutating func restoreStart(_ part: KeptWrite) async throws(FileFailure) -> SilentCommit? {
+        guard case .bytes(let bytes) = try await send(.resume(.restore(Array(buffer: try await part.bytes()))), at: .current) else {
+            return nil
+        }
+        return try? SilentCommit(xdr: bytes)
+    }
+
     mutating func dropUnsynced() async throws(FileFailure) {
         let entry = SessionJournal.Entry(operation: .resume(.dropUnsynced), time: .current)
         try await replay(entry)

@@ -20,6 +20,8 @@ struct VolumeState: Sendable {
     /// The last sequence number used, and those for which the present session has not replied yet.
     var sequence: UInt64 = 0
     var outstanding: Set<UInt64> = []
+    /// The number of the last change that the journal has.
+    var lastJournaled: UInt64 = 0
     /// The open files that may write, by their object.
     var writers: [InodeID: [HandleID]] = [:]
     /// The last batch, so that its retry waits for the first attempt.
@@ -36,6 +38,8 @@ struct VolumeState: Sendable {
     var isRecovered = false
     /// The volume has set the session's changes aside. The node refuses further ones, and commits fail, until a reload.
     var setAside: ConflictSummary?
+    /// Why the last background commit was refused, if a retry would be too. Syncs fail with it until a commit succeeds.
+    var commitRefusal: FileFailure?
     /// Changes in flight whose callers have given up.
     var abandoned = 0
     /// Those of them that may change names.

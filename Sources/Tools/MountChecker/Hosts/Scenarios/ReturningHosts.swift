@@ -8,6 +8,8 @@ final class ReturningHosts {
     private enum Course: String, CaseIterable {
         case replaced = "the host died, and its successor wrote in the same directory"
         case bypassed = "the host died, and its successor wrote in another directory"
+        case anticipated = "the host died, and was recovered before its successor had written"
+        case tidied = "the host changed the mode of a file that another host had replaced"
         case takenOver = "an exclusive writer died, and was taken over"
         case fenced = "an exclusive writer hung, and was taken over"
 
@@ -51,6 +53,7 @@ final class ReturningHosts {
         var current: Files = [:]
         for name in ["service/data", "service/log", "other/file"] { current[name] = try write(name, in: first) }
         try first.commitOnce()
+        guard course != .tidied else { return try tidy(first, &current) }
         var old = current
         old["service/log"] = try write("service/log", in: first)
 
@@ -59,8 +62,14 @@ final class ReturningHosts {
         if random.oneIn(2) { try run.restart(node) }
         let second = try run.mount(volume.source, as: "second", in: .home, options + (course.isExclusive ? ["--take-over"] : []))
         let name = course == .bypassed ? "other/file" : "service/data"
+        if course == .anticipated { try run.cluster.require(["unmount", first.path]) }
         current[name] = try write(name, in: second)
         try second.unmount()
+        guard course != .anticipated else {
+            _ = try first.waitForExit()
+            try volume.inspect { try expect(current, in: $0) }
+            return try expectSetAside(old)
+        }
         if course == .bypassed { current["service/log"] = old["service/log"] }
 
         var expectedStatus: Int32 = course == .bypassed ? 0 : 1
@@ -76,6 +85,18 @@ final class ReturningHosts {
         _ = try first.waitForExit()
         try volume.inspect { try expect(current, in: $0) }
         try expectSetAside(course == .bypassed ? nil : old)
+    }
+
+    private func tidy(_ first: HostMount, _ current: inout Files) throws {
+        let second = try run.mount(volume.source, as: "second", in: .home, HostMount.manualCommits)
+        current["service/data"] = try write("service/data", in: second)
+        try second.unmount()
+        guard chmod(first["service/data"], random.oneIn(2) ? 0o600 : 0o640) == 0 else {
+            throw MountViolation("chmod failed: errno \(errno)")
+        }
+        try first.unmount()
+        try volume.inspect { try expect(current, in: $0) }
+        try expectSetAside(nil)
     }
 
     private func write(_ name: String, in mount: HostMount) throws -> StampedContent {
