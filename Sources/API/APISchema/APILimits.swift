@@ -21,6 +21,8 @@ package enum APILimits {
 package enum APIHeader {
     /// Request: how long the node may take, in milliseconds (1 to 600,000; 30,000 without it).
     package static let timeout = "atoll-timeout-ms"
+    /// The client never closes only its sending side, so the node cancels its change at once.
+    package static let cancelOnClose = "atoll-cancel-on-close"
     /// Request: how long a whole upload may take, in milliseconds. The timeout bounds only each of its steps.
     package static let uploadTimeout = "atoll-upload-timeout-ms"
     /// Request: the time on the receiver's wall clock from which it must not make the change, in nanoseconds since 1970.

@@ -199,6 +199,7 @@ package struct APIClient: Sendable {
         request.tlsConfiguration = try trust.configuration(for: address)
         request.method = call.method
         request.headers.add(name: "authorization", value: "Bearer \(token)")
+        if call.method != .GET { request.headers.add(name: APIHeader.cancelOnClose, value: "true") }
         let timeout = bound(of: call)
         if timeout != APILimits.timeout {
             request.headers.add(name: APIHeader.timeout, value: "\(max(1, timeout.inNanoseconds / 1_000_000))")

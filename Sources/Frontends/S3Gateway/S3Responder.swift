@@ -54,7 +54,9 @@ struct S3Responder: Sendable {
             } else {
                 if awaitsContinue { try await output.writeInformationalHead(HTTPResponse(status: .continue)) }
                 awaitsContinue = false
-                reply = try await Self.$pauses.withValue(pauses) { try await handler() }
+                reply = try await Self.$pauses.withValue(pauses) {
+                    pauses == nil ? try await handler() : try await ClientDeparture.cancelling(on: channel, handler)
+                }
             }
         } catch {
             let failure = S3Error(error)

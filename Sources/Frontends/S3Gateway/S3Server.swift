@@ -81,6 +81,7 @@ private struct S3Channel: ServerChildChannel {
             if requiresTLS { try certificate?.begin(pipeline) } else { try certificate?.offer(pipeline) }
         }.flatMap { http.setup(channel: channel, logger: logger) }.flatMapThrowing { value in
             try PipelinedChanges.watch(channel.pipeline.syncOperations)
+            try ClientDeparture.watch(channel.pipeline.syncOperations)
             return value
         }
     }

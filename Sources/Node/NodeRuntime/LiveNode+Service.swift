@@ -46,6 +46,10 @@ extension LiveNode: NodeService {
     {
         let start = clock.now
         defer { latencies[operation].record(clock.now - start) }
+        // Other steps may undo those of a request whose client has left.
+        if case .commit = operation, Task.isCancelled {
+            throw FileFailure(.timedOut, operation: operation.name, object: operation.object, cause: "cancelled", hint: "commit again")
+        }
         if operation.isChange { try await refuseOnFullDisk(operation.name, operation.object) { $0.needsOwnDisk(session) } }
         let end = deadline(within, from: start)
         let bytes = payload.map { Payload(buffer: data.buffers.insert($0), length: UInt32($0.readableBytes)) }

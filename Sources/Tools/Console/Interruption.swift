@@ -23,6 +23,9 @@ package enum Interruption {
         if isFirst { Signals.watch([SIGINT, SIGTERM]) { end($0) } }
     }
 
+    /// Replaces what an interrupted command says that it leaves behind.
+    package static func leaves(_ left: String) { state.withLock { $0.left = left } }
+
     /// Creates a temporary file that an interruption removes, under the lock so that no signal comes in between. Returns as open(2).
     package static func create(part: String) -> Int32 {
         let (file, problem): (Int32, Int32) = state.withLock { state in

@@ -88,6 +88,7 @@ package struct PutVerb: Sendable {
         }
         return try await verb.session(filesystem, connection, readOnly: false) { files in
             let stored = try await store(files)
+            if verb.kind == .volume { Interruption.leaves("outcome unknown: its commit had begun; see `atoll volume history`") }
             return (stored, try await files.commit(verb.kind, commit, files: stored.files + stored.unchanged))
         }
     }

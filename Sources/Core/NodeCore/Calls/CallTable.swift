@@ -89,6 +89,10 @@ struct CallTable {
     mutating func recordAttempt(_ id: CallID, _ call: OutgoingCall) { _ = pending.update(id) { $0 = call } }
     mutating func remove(_ id: CallID) { _ = pending.remove(id) }
 
+    mutating func cancelChange(for token: WaitToken) {
+        for id in pending.keys(where: { $0.token == token && $0.isChange }) { remove(id) }
+    }
+
     private mutating func makeID() -> CallID {
         defer { nextID += 1 }
         return CallID(nextID)

@@ -209,7 +209,10 @@ extension NodeState {
         for key in requests.order {
             guard let record = requests.peek(key) else { continue }
             switch record.kind {
-            case .open(request, _, _), .operation(request, _, _, _), .catalog(request, _, _): expire(key, record, into: &effects)
+            case .open(request, _, _), .operation(request, _, _, _), .catalog(request, _, _):
+                // They would be sent again until their deadline, and could undo what others have done meanwhile.
+                record.progress.forEachToken { calls.cancelChange(for: $0) }
+                expire(key, record, into: &effects)
             default: continue
             }
         }
@@ -238,7 +241,7 @@ extension NodeState {
             let place = whole.isEmpty ? "" : ", and complete in \(whole.map(\.name).joined(separator: ", "))"
             return "\(version) is published\(place); replication continues, see `atoll volume status`"
         }
-        if case .commit = operation, !progress.hasBegun(Step(.propose)), progress.commit.publication == nil, progress.commit.pending == nil,
+        if case .commit = operation, !progress.hasBegun(Step(.propose)), progress.commit.isUnsent,
             sessions[session]?.volume?.pending == nil
         {
             return "nothing was published; commit again"

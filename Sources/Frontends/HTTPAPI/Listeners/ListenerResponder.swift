@@ -12,6 +12,7 @@ internal import Synchronization
 /// It adds the peer's address. It marks requests that arrived over TLS, so that they are forwarded only over TLS and the login cookie
 /// gets the `Secure` attribute.
 struct ListenerResponder: Sendable {
+    private static let cancelOnClose = HTTPField.Name(APIHeader.cancelOnClose)!
     private static let lastDate = Mutex<(second: Int64, text: String)>((-1, ""))
 
     let api: APIResponder
@@ -29,11 +30,27 @@ struct ListenerResponder: Sendable {
 
     /// The channel answers a thrown `HTTPParserError` with status 400, so none may escape once a response has begun.
     func respond(to request: Request, _ writer: consuming ResponseWriter, _ channel: any Channel) async throws {
-        var response = try await self.response(to: request, from: channel.remoteAddress?.ipAddress)
+        let peer = channel.remoteAddress?.ipAddress
+        var response: Response
+        if Self.changesFiles(request) {
+            let atOnce = request.headers[Self.cancelOnClose] == "true"
+            response = try await ClientDeparture.cancelling(on: channel, atOnce: atOnce) {
+                try await self.response(to: request, from: peer)
+            }
+        } else {
+            response = try await self.response(to: request, from: peer)
+        }
         response.headers[.date] = Self.date
         do { try await writer.write(response: response.head, body: response.body) } catch is HTTPParserError {
             throw ChannelError.inputClosed
         }
+    }
+
+    /// Administrative requests run to their end, because they have several steps and overwrite nothing.
+    private static func changesFiles(_ request: Request) -> Bool {
+        guard request.method != .get, request.method != .head else { return false }
+        let names = (request.head.path ?? "").prefix { $0 != "?" }.split(separator: "/", maxSplits: 4)
+        return names.count > 3 && ["operations", "files", "tags"].contains(names[3])
     }
 
     private func response(to request: Request, from peer: String?) async throws -> Response {

@@ -31,6 +31,7 @@ struct APIChannel: ServerChildChannel {
         http.setup(channel: channel, logger: logger).flatMapThrowing { [gate] value in
             let pipeline = channel.pipeline.syncOperations
             try PipelinedChanges.watch(pipeline)
+            try ClientDeparture.watch(pipeline)
             let decoder = try pipeline.handler(type: ByteToMessageHandler<HTTPRequestDecoder>.self)
             try pipeline.addHandler(OperationsUpgrade(gate), position: .after(decoder))
             return value

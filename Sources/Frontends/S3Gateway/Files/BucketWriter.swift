@@ -24,6 +24,7 @@ final class BucketWriter: Sendable {
     private let service: any NodeService
     /// A volume has an entry while a group is in flight.
     private let queues = Mutex<[FilesystemID: [Waiter]]>([:])
+    private let running = Mutex<[FilesystemID: (changes: [Change], task: Task<[Change.Outcome], Never>)]>([:])
     private let bufferedBytes = Mutex<UInt64>(0)
 
     init(service: any NodeService) { self.service = service }
@@ -31,7 +32,16 @@ final class BucketWriter: Sendable {
     /// Returns when the changes are durable. They may be run several times.
     func apply(_ changes: [Change], to bucket: FilesystemID) async -> [Change.Outcome] {
         guard bucket.kind == .volume else { return await ChangeGroup(changes: changes, bucket: bucket, service: service).run() }
-        return await withCheckedContinuation { continuation in
+        return await withTaskCancellationHandler {
+            await enqueue(changes, for: bucket)
+        } onCancel: {
+            for change in changes { change.client.leave() }
+            if let group = running.withLock({ $0[bucket] }), group.changes.allSatisfy(\.client.hasLeft) { group.task.cancel() }
+        }
+    }
+
+    private func enqueue(_ changes: [Change], for bucket: FilesystemID) async -> [Change.Outcome] {
+        await withCheckedContinuation { continuation in
             queues.withLock { queues in
                 guard queues[bucket, default: []].reduce(0, { $0 + $1.changes.count }) < Self.queueLimit else {
                     return continuation.resume(
@@ -98,7 +108,11 @@ final class BucketWriter: Sendable {
                 return waiting
             }
             guard !waiters.isEmpty else { return }
-            var outcomes = await ChangeGroup(changes: waiters.flatMap(\.changes), bucket: bucket, service: service).run()[...]
+            let group = ChangeGroup(changes: waiters.flatMap(\.changes), bucket: bucket, service: service)
+            let task = Task { await group.run() }
+            running.withLock { $0[bucket] = (group.changes, task) }
+            var outcomes = await task.value[...]
+            running.withLock { $0[bucket] = nil }
             for waiter in waiters {
                 waiter.continuation.resume(returning: Array(outcomes.prefix(waiter.changes.count)))
                 outcomes.removeFirst(waiter.changes.count)

@@ -4,6 +4,7 @@ import HTTPAPI
 import NodeAPI
 import Primitives
 import S3Protocol
+import Synchronization
 
 /// One change of a bucket. Content and record go into a temporary file, which `publish` renames, so readers see both or neither.
 struct Change: Sendable {
@@ -21,6 +22,14 @@ struct Change: Sendable {
     let publish: @Sendable (Tree, _ temporary: FilePath) async throws -> Void
     /// Of the request, because another task may apply the change.
     let pauses = S3Responder.pauses
+    let client = Client()
+
+    final class Client: Sendable {
+        private let isGone = Atomic(false)
+
+        var hasLeft: Bool { isGone.load(ordering: .relaxed) }
+        func leave() { isGone.store(true, ordering: .relaxed) }
+    }
 
     init(publish: @escaping @Sendable (Tree, FilePath) async throws -> Void) { self.publish = publish }
 
@@ -72,7 +81,9 @@ struct ChangeGroup: Sendable {
         var failure = S3Error(.slowDown, "Other clients keep changing the same keys.")
         var conflicts = 0
         let deadline = ContinuousClock.now + Self.retryTime
-        while case let pending = changes.indices.filter({ outcomes[$0] == nil }), !pending.isEmpty, ContinuousClock.now < deadline {
+        while case let pending = changes.indices.filter({ outcomes[$0] == nil && !changes[$0].client.hasLeft }), !pending.isEmpty,
+            ContinuousClock.now < deadline
+        {
             do {
                 try await Tree(bucket, service).closing { tree in
                     // A distant node would never win a busy key. Between two overwrites of a file, the merge does what S3 does.
@@ -110,6 +121,10 @@ struct ChangeGroup: Sendable {
         let outcomes = try await filled.concurrently(width: bucket.kind == .volume ? 1 : 32) { try await publish($0, in: tree) }
         let isChanged = zip(changes, outcomes).contains { if case .success = $1 { true } else { $0.staged != nil && $0.fill == nil } }
         guard bucket.kind == .volume, isChanged else { return outcomes }
+        // The others start again without it.
+        guard !changes.contains(where: \.client.hasLeft) else {
+            throw FileFailure(.conflict, operation: "commit", object: "bucket", cause: "a client has disconnected")
+        }
         let bytes = outcomes.reduce(0) { $0 + min((try? $1.get())?.size ?? 0, 1 << 40) }
         try await tree.perform(.commit(CommitOptions(ifUnchanged: !allowingConflicts, message: "S3")), replicating: bytes)
         // The changes are durable, whatever becomes of this.

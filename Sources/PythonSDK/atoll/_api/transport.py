@@ -111,7 +111,7 @@ class Transport:
                     request.method,
                     f"{'' if is_secure else 'http://'}{node}/v1{request.url}",
                     params={name: value for name, value in request.query.items() if value is not None},
-                    headers={**request.headers, "atoll-timeout-ms": str(int(request.timeout * 1000))},
+                    headers={**request.headers, "atoll-timeout-ms": str(int(request.timeout * 1000)), "atoll-cancel-on-close": "true"},
                     json=request.json,
                     content=content,
                     timeout=httpx.Timeout(request.timeout + _SLACK_S, connect=_CONNECT_TIMEOUT_S),
