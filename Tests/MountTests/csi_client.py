@@ -6,10 +6,10 @@ The field numbers are those of the CSI specification (csi.v1) and of the kubelet
 import grpc
 from google.protobuf import descriptor_pb2, descriptor_pool, message_factory
 
-MULTI_NODE_READER_ONLY, MULTI_NODE_MULTI_WRITER = 3, 5
-GET_VOLUME_STATS, VOLUME_CONDITION, VOLUME_MOUNT_GROUP = 2, 4, 6
+MULTI_NODE_READER_ONLY, MULTI_NODE_MULTI_WRITER, SINGLE_NODE_SINGLE_WRITER = 3, 5, 6
+GET_VOLUME_STATS, VOLUME_CONDITION, NODE_ACCESS_MODES, VOLUME_MOUNT_GROUP = 2, 4, 5, 6
 BYTES, INODES = 1, 2
-CREATE_DELETE_VOLUME, EXPAND_VOLUME = 1, 9
+CREATE_DELETE_VOLUME, EXPAND_VOLUME, CONTROLLER_ACCESS_MODES = 1, 9, 13
 
 # On the wire, an enumeration is an int32 and a map is a repeated entry.
 MESSAGES = {

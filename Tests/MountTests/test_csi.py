@@ -53,7 +53,12 @@ def test_registration_and_identity(cluster, kubelet):
     assert probe.ready.value or not probe.HasField("ready")
     assert call("NodeGetInfo").node_id == "machine-1"
     capabilities = sorted(capability.rpc.type for capability in call("NodeGetCapabilities").capabilities)
-    assert capabilities == [csi_client.GET_VOLUME_STATS, csi_client.VOLUME_CONDITION, csi_client.VOLUME_MOUNT_GROUP]
+    assert capabilities == [
+        csi_client.GET_VOLUME_STATS,
+        csi_client.VOLUME_CONDITION,
+        csi_client.NODE_ACCESS_MODES,
+        csi_client.VOLUME_MOUNT_GROUP,
+    ]
     for path in ["/csi.v1.Controller/CreateVolume", "/csi.v1.Node/NodeStageVolume", "/csi.v0.Identity/Probe"]:
         with fails("UNIMPLEMENTED"):
             call.send(path, b"")

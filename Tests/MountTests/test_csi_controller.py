@@ -51,6 +51,7 @@ def test_a_claim_is_created_mounted_expanded_and_deleted(cluster, kubelet, call,
     assert [each.rpc.type for each in call("ControllerGetCapabilities").capabilities] == [
         csi_client.CREATE_DELETE_VOLUME,
         csi_client.EXPAND_VOLUME,
+        csi_client.CONTROLLER_ACCESS_MODES,
     ]
     claim["parameters"] = entries({"kind": kind, "owner": "999:998", "mode": "770", "csi.storage.k8s.io/pvc/name": "data"})
     volume = call("CreateVolume", **claim).volume

@@ -4,6 +4,8 @@ struct Capability {
     private static let flags = ["ro", "rw", "nosuid", "nodev", "noatime"]
 
     let isReadOnly: Bool
+    /// SINGLE_NODE_SINGLE_WRITER, which Kubernetes calls ReadWriteOncePod.
+    let isSingleWriter: Bool
     /// The pod's fsGroup.
     let group: UInt32?
 
@@ -19,6 +21,7 @@ struct Capability {
         }
         // SINGLE_NODE_READER_ONLY and MULTI_NODE_READER_ONLY.
         isReadOnly = try flags.contains("ro") || [2, 3].contains(message.message(3)?.number(1))
+        isSingleWriter = try message.message(3)?.number(1) == 6
         group = UInt32(text)
         guard text.isEmpty || group != nil else { throw RPCError(.invalidArgument, "invalid mount group '\(text)'; expected a number") }
     }

@@ -23,8 +23,8 @@ package struct ControllerPlugin: Sendable {
     private func call(_ method: String, _ request: ProtobufMessage) async throws -> [ProtobufField] {
         switch method {
         case "/csi.v1.Controller/ControllerGetCapabilities":
-            // CREATE_DELETE_VOLUME and EXPAND_VOLUME.
-            return [1, 9].map { (type: UInt64) in .message(1, [.message(1, [.number(1, type)])]) }
+            // CREATE_DELETE_VOLUME, EXPAND_VOLUME and SINGLE_NODE_MULTI_WRITER.
+            return [1, 9, 13].map { (type: UInt64) in .message(1, [.message(1, [.number(1, type)])]) }
         case "/csi.v1.Controller/CreateVolume": return try await create(request)
         case "/csi.v1.Controller/DeleteVolume": return try await delete(request)
         case "/csi.v1.Controller/ControllerExpandVolume": return try await expand(request)

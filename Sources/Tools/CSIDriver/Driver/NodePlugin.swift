@@ -60,8 +60,8 @@ package final class NodePlugin: Sendable {
             }
         case "/csi.v1.Node/NodeGetInfo": return [.string(1, nodeID)]
         case "/csi.v1.Node/NodeGetCapabilities":
-            // GET_VOLUME_STATS, VOLUME_CONDITION and VOLUME_MOUNT_GROUP.
-            return [2, 4, 6].map { (type: UInt64) in .message(1, [.message(1, [.number(1, type)])]) }
+            // GET_VOLUME_STATS, VOLUME_CONDITION, SINGLE_NODE_MULTI_WRITER and VOLUME_MOUNT_GROUP.
+            return [2, 4, 5, 6].map { (type: UInt64) in .message(1, [.message(1, [.number(1, type)])]) }
         case "/csi.v1.Node/NodePublishVolume":
             try await exclusively(try Self.target(of: request, field: 4)) { try await publish(request, at: $0) }
         case "/csi.v1.Node/NodeUnpublishVolume":
@@ -123,8 +123,12 @@ package final class NodePlugin: Sendable {
             }
         }
         if let group = capability.group { arguments.append("--group=\(group)") }
-        let order = MountOrder(
+        var order = MountOrder(
             target: target, identity: identity, label: attributes.label, endpoint: cluster.endpoint, arguments: arguments, pod: pod)
+        // An exclusive writer has the whole volume, whose other sub-paths may belong to other pods.
+        if capability.isSingleWriter, attributes.kind == .volume, !attributes.isReadOnly, attributes.subPath.isRoot {
+            order.isExclusive = try await cluster.withClient(token) { try await VolumeLookup.supportsExclusiveWriters($0) }
+        }
         try await send(.publish(order: order, token: token))
     }
 

@@ -134,7 +134,7 @@ package actor Mounter {
         entries[order.target]?.activity = .request
         do {
             try mount.save(token: token)
-            try await mount.publish()
+            try await mount.publish(takesOver: true)
             entries[order.target]?.activity = .idle
             Terminal.error("\(mount): mounted")
         } catch {

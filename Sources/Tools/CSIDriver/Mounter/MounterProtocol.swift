@@ -32,6 +32,8 @@ struct MountOrder: Codable, Sendable {
     /// The source and the options of `atoll mount`.
     let arguments: [String]
     let pod: PodReference?
+    /// Nil from an older driver.
+    var isExclusive: Bool?
 
     var needsCache: Bool { arguments.contains("--passthrough") || arguments.contains("--warm") }
 }

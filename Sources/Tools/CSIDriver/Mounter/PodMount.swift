@@ -108,7 +108,8 @@ struct PodMount: Sendable {
     // MARK: Starting
 
     /// Makes the target a live mount. It first commits what a dead process had staged.
-    func publish() async throws {
+    /// Only a pod's first mount `takesOver`: after a repair or a reboot, the pod may have been replaced on another machine.
+    func publish(takesOver: Bool = false) async throws {
         guard !isPublished else { return }
         if !isServing || point.mounted == nil {
             var failure = await stop()
@@ -118,8 +119,8 @@ struct PodMount: Sendable {
             }
             // The new process takes over a session that could not commit, or rebuilds it from its journal.
             let (session, journals) = (MountRecord.read(point)?.session, MountJournals.abandoned(at: point))
-            do { try await start() } catch {
-                guard await succeedsWithFormerToken({ (try? await start()) != nil }) else { throw error }
+            do { try await start(takesOver: takesOver) } catch {
+                guard await succeedsWithFormerToken({ (try? await start(takesOver: takesOver)) != nil }) else { throw error }
             }
             forgetFormerToken()
             let isRebuilt = !journals.isEmpty && journals.allSatisfy(\.isComplete) && MountJournals.abandoned(at: point).isEmpty
@@ -136,7 +137,7 @@ struct PodMount: Sendable {
         dead?.detachSubPaths()
     }
 
-    private func start() async throws {
+    private func start(takesOver: Bool) async throws {
         // These options would otherwise enable a cache inside the mounter's container.
         if !settings.cacheArguments.contains(where: { $0.hasPrefix("--cache-") }), order.needsCache {
             throw RPCError(.failedPrecondition, "cannot mount \(order.label): passthrough and warm need the chart value cache.enabled")
@@ -145,6 +146,7 @@ struct PodMount: Sendable {
         var words = ["mount", "--foreground", "--endpoint=\(await nodeAddress(authorities))", "--token-file=\(path(.token))"]
         if let authorities { words.append("--ca-file=\(authorities)") }
         if let pod = order.pod { words.append("--client-name=\(pod.description.prefix(400))") }
+        if order.isExclusive == true { words += takesOver ? ["--exclusive", "--take-over"] : ["--exclusive"] }
         let child = try ChildProcess(words + settings.cacheArguments + order.arguments + [point.path], log: log)
         let end = ContinuousClock.now + .seconds(60)
         while !isServing {
