@@ -274,6 +274,8 @@ package struct CommitOptions: Hashable, Sendable {
     package var setsAside = false
     /// The changes are those of a mount that has died. They are set aside if others have since changed a directory that they touch.
     package var isRecovered = false
+    /// The changes are set aside if they conflict with those of others. Nodes below feature level 17 ignore this.
+    package var yields = false
     /// The message by which a node recognises the checkpoint of an import.
     package static let checkpointMessage = "checkpoint of an import; no visible change"
 

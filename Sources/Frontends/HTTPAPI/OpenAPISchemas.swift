@@ -207,6 +207,7 @@ enum OpenAPISchemas {
             "files": {"type": "array", "maxItems": 1024, "items": {"type": "object"}, "description": "read_files: objects with a path"},
             "digests": {"type": "boolean", "description": "read_files: return the SHA-256 of each file instead of its content"},
             "set_aside": {"type": "boolean", "description": "commit: keep the changes as a conflict if the volume has another writer"},
+            "yields": {"type": "boolean", "description": "commit: set the changes aside if they conflict with those of others"},
             "recovered": {"type": "boolean", "description": "commit: set the changes aside if others have changed their directories"},
             "leave_out_open_files": {"type": "boolean", "description": "commit: unsynced changes of open files stay staged"}}},
         "Cost": {"type": "object", "properties": {"wan_round_trips": {"type": "integer"}, "wan_bytes": {"type": "integer"},

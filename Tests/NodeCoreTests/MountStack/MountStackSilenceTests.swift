@@ -158,6 +158,29 @@ import Testing
         }
     }
 
+    /// The successor has started on what the node committed. Without an open file, the mount is a person's, and the last commit wins.
+    @Test(arguments: [true, false]) func aServiceThatReturnsDoesNotOverwriteItsSuccessor(keepsFileOpen: Bool) async throws {
+        try await run { scene in
+            if !keepsFileOpen { try await scene.mount.close(scene.log) }
+            scene.stayAway()
+            let successor = try await scene.other()
+            try await successor.put([7], as: "data")
+            try await successor.commit()
+            scene.mount.endpoint.state.withLock { state in
+                state.contact -= .seconds(60)
+                for handle in state.files.keys { state.files[handle]?.opened -= .seconds(60) }
+            }
+            // The first commit has no conflict.
+            try await scene.mount.put([3], as: "unrelated")
+            try await scene.mount.commit()
+            try await scene.mount.put([4], as: "data")
+            if keepsFileOpen { try await scene.mount.close(scene.log) }
+            let receipt = try? await scene.mount.files.commits.commit(CommitOptions())
+            #expect((receipt == nil) == keepsFileOpen && scene.setAside.count == (keepsFileOpen ? 1 : 0))
+            #expect(scene.files("data") == [keepsFileOpen ? [7] : [4]])
+        }
+    }
+
     @Test func aJournalOutlastsAWeekOfOperationAndAnyPause() async throws {
         try await run { scene in
             try scene.journal.crash()

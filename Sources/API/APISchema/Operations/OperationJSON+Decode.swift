@@ -192,6 +192,7 @@ extension CommitOptions {
         self.init(ifUnchanged: try json.bool("if_unchanged"), message: message, wait: try CommitWait(json: json["wait"]))
         leavesOutOpenFiles = try json.bool("leave_out_open_files")
         (setsAside, isRecovered) = (try json.bool("set_aside"), try json.bool("recovered"))
+        yields = try json.bool("yields")
     }
 }
 

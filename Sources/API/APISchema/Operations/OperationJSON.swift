@@ -246,6 +246,7 @@ extension CommitOptions {
         if leavesOutOpenFiles { writer.field("leave_out_open_files", true) }
         if setsAside { writer.field("set_aside", true) }
         if isRecovered { writer.field("recovered", true) }
+        if yields { writer.field("yields", true) }
         switch wait {
         case .policy: writer.field("wait", "policy")
         case .local: writer.field("wait", "local")

@@ -21,7 +21,7 @@ extension SessionEndpoint {
         }
     }
 
-    private func heard(_ link: Link) { state.withLock { if $0.link.generation == link.generation { $0.contact = .now } } }
+    private func heard(_ link: Link) { state.withLock { if $0.link.generation == link.generation { $0.noteContact() } } }
 
     /// The client repeats nothing, but waits a little for the way back: the limit is the mount's.
     private func ask(_ operation: FileOperation, _ payload: ByteBuffer?, _ link: Link, _ end: ContinuousClock.Instant?)

@@ -20,13 +20,14 @@ extension SessionEndpoint {
             let value = try await link.node.status(of: link.session, within: limit)
             state.withLock { state in
                 guard state.link.generation == link.generation else { return }
-                state.contact = .now
+                state.noteContact()
                 guard case .session(let status) = value else { return }
                 state.fencesPredecessors = !isVolume && status.acceptsMountSteps
                 state.sent.isSupported = status.keepsReceipts
                 if status.checksNames { state.checksNames = true }
                 guard isVolume, !state.volume.isMoving else { return }
                 state.volume.follow(status)
+                if state.volume.isCutOff { state.noteAbsence() }
                 if status.wantsCheckpoint { state.volume.wantsCheckpoint = true }
             }
             return .serves
@@ -151,8 +152,24 @@ extension SessionEndpoint {
         state.withLock { state in
             state.link = link
             adopt?(&state)
-            (state.isRecovering, state.isChangingToken, state.contact) = (false, false, .now)
+            (state.isRecovering, state.isChangingToken) = (false, false)
+            state.noteContact()
         }
         delegate.log("the node at \(node.address) now serves this mount")
+    }
+}
+
+extension SessionEndpoint.State {
+    mutating func noteContact() {
+        checkContact()
+        contact = .now
+    }
+
+    mutating func checkContact() { if .now - contact > SessionEndpoint.heartbeat * 4 { noteAbsence() } }
+
+    /// Only a file that stays open points to a service. Other programs keep the rule that the last commit wins.
+    mutating func noteAbsence() {
+        let now = ContinuousClock.now
+        if files.values.contains(where: { $0.writes && now - $0.opened >= SessionEndpoint.heartbeat }) { volume.mayBeReplaced = true }
     }
 }

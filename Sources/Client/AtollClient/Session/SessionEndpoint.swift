@@ -45,6 +45,7 @@ package final class SessionEndpoint: MountableSession {
         /// The number by which it is shown.
         let object: InodeID
         let writes: Bool
+        var opened = ContinuousClock.now
         var real: HandleID
         var generation: UInt64
         /// Written and not flushed: what another session has to be told again.

@@ -13,6 +13,8 @@ package struct CommitInfo: Hashable, Sendable {
         package static var recovered: Flags { Flags(rawValue: 4) }
         /// Of a version: it holds changes that were set aside, and has never been the latest.
         static var isSetAside: Flags { Flags(rawValue: 8) }
+        /// The changes are set aside if they conflict with those of others. Requires feature level 17.
+        package static var yields: Flags { Flags(rawValue: 32) }
     }
 
     /// Refuse, with the paths, where anyone else changed what this commit changes.
@@ -58,7 +60,9 @@ extension CommitInfo: XDRCodable {
         let word = try reader.uint32()
         let hasClaim = word & Self.claimBit != 0
         let claim: UInt64 = hasClaim ? try reader.uint64() : 0
-        guard word < 2 * Self.claimBit, hasClaim == (claim != 0) else { throw .badValue(what: "flags of a commit", value: UInt64(word)) }
+        guard word < 2 * Flags.yields.rawValue, hasClaim == (claim != 0) else {
+            throw .badValue(what: "flags of a commit", value: UInt64(word))
+        }
         self.init(
             ifUnchanged: word & Self.ifUnchangedBit != 0, session: try reader.uint64(), author: try reader.string(limit: Self.authorBytes),
             message: try reader.string(limit: Self.messageBytes))

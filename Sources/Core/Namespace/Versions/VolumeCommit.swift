@@ -71,9 +71,11 @@ extension NamespaceState {
             if let reason = try (withdrawn ?? state).reasonToSetAside(changes, info) {
                 return .committed(try state.setAside(changes, for: reason, info, stamp))
             }
-            if let withdrawn { state = withdrawn }
-            var merge = VolumeMerge(state: state, changes: changes, stamp: stamp)
+            var merge = VolumeMerge(state: withdrawn ?? state, changes: changes, stamp: stamp)
             let outcome = try merge.run()
+            if info.flags.contains(.yields), !info.ifUnchanged, !outcome.conflicts.isEmpty {
+                return .committed(try state.setAside(changes, for: .outdated, info, stamp))
+            }
             var refused = outcome.conflicts.map(\.path) + merge.overlaps
             if changes.form.isConditional {
                 let known = Set(refused)

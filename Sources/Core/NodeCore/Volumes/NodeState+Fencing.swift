@@ -44,6 +44,7 @@ extension NodeState {
         }
         if options.setsAside { info.flags.insert(.setsAside) }
         if options.isRecovered, settings.mutant != .recoveryUnchecked { info.flags.insert(.recovered) }
+        if options.yields, supports(.writerHolds) { info.flags.insert(.yields) }
         info.claim = session.options.claim
         if settings.mutant == .formerWriterAdmitted {
             info.claim = try latest(session, .commit(options)).writers.current?.claim ?? 0

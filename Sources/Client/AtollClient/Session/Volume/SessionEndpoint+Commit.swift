@@ -143,6 +143,7 @@ extension SessionEndpoint {
             if [.quotaExceeded, .noSpace, .tooLarge, .permissionDenied, .notPermitted, .readOnly, .corrupt].contains(error.code) {
                 state.withLock { $0.volume.commitRefusal = error }
             }
+            if error.code == .timedOut || error.code == .unavailable { state.withLock { $0.noteAbsence() } }
             throw error
         }
     }
@@ -217,12 +218,14 @@ extension SessionEndpoint {
         if let found = try await settleAttempt(link, end) { earlier = found }
         if state.withLock({ $0.volume.journal.attempt != nil || $0.volume.wantsCheckpoint }) { try await takeCheckpoint(link, end) }
         var options = options
-        options.isRecovered = state.withLock { $0.volume.isRecovered }
+        state.withLock { $0.checkContact() }
+        (options.isRecovered, options.yields) = state.withLock { ($0.volume.isRecovered, $0.volume.mayBeReplaced && journalFile != nil) }
         let value = try await send(.commit(options), link, until: end) { state, number, time in
             if state.volume.isResumable { state.volume.journal.beginAttempt(number, at: time) }
         } note: { state, value in
             state.volume.hasStaged = state.files.values.contains { !$0.unflushed.isEmpty }
             (state.volume.hasSynced, state.volume.isRecovered, state.volume.commitRefusal) = (false, false, nil)
+            if !state.files.values.contains(where: \.writes) { state.volume.mayBeReplaced = false }
             if case .receipt(let receipt) = value, receipt.changes == 0 { state.volume.journal.dropAttempt() }
         }
         guard case .receipt(let receipt) = value else { throw Self.unexpectedReply(.commit(options)) }

@@ -103,6 +103,7 @@ extension SessionEndpoint {
             state.volume.plainVersion = state.files.isEmpty ? status.version : nil
             (state.volume.hasStaged, state.volume.loss, state.volume.lostView) = (false, nil, nil)
             (state.volume.isRecovered, state.volume.setAside, state.volume.commitRefusal) = (false, nil, nil)
+            state.volume.mayBeReplaced = false
         }
         _ = try? await saveJournal()
         return status

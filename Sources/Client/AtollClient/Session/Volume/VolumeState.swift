@@ -36,6 +36,9 @@ struct VolumeState: Sendable {
     var isAdopted = false
     /// The staged changes include those of a client that has died, so the next commit must not overwrite newer work.
     var isRecovered = false
+    /// A program has kept a file open for writing while the client was paused or cut off, and may have been replaced on another host.
+    /// Commits do not win conflicts until a reload, or until one leaves no file open.
+    var mayBeReplaced = false
     /// The volume has set the session's changes aside. The node refuses further ones, and commits fail, until a reload.
     var setAside: ConflictSummary?
     /// Why the last background commit was refused, if a retry would be too. Syncs fail with it until a commit succeeds.
