@@ -120,6 +120,13 @@ def test_unmounting_waits_for_the_commit(machine, volume, faults, tmp_path, unmo
     assert volume.published() == {"file": content}
 
 
+def test_umount_of_an_absolute_path_runs_the_helper(machine, volume):
+    machine.sh(machine.mount(volume, "commit-every=0") + "; head -c 2M /dev/urandom >point/file")
+    # Only the helper can report that the commit fails.
+    volume.cluster.cli("volume", "configure", volume.name, "--quota-bytes", "1MiB")
+    assert "not committed" in machine.sh('umount "$PWD/point"', status=32)
+
+
 @pytest.mark.parametrize("unmount", ["umount", "ATOLL_MOUNT_RECORDS=$PWD/cron umount"])
 def test_umount_reports_a_failed_commit(cluster, machine, volume, unmount):
     machine.sh(machine.mount(volume, "commit-every=0") + "; echo a >point/file; sync point/file")

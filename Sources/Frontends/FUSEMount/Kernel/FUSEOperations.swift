@@ -169,6 +169,9 @@ enum FUSEOperations {
         }
         table.statfs = { request, number in
             FUSESession.of(request!).carryOut(request!, .init(.statfs, UInt64(number))) { asked throws(FileFailure) in
+                // For an absolute path, umount(8) would take the type "fuse" from the reply, and miss the helper that waits for the commit.
+                // Without one it reads the mount table (`lookup_umount_fs_by_statfs` in libmount).
+                guard RequestLog.name(of: asked.thread) != "umount" else { throw .refused(.notSupported, "statfs", "the caller is umount") }
                 asked.reply(try await asked.session.files.attributes.statistics())
             }
         }
