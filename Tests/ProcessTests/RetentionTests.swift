@@ -57,7 +57,8 @@ extension Processes {
             if LiveMount.obstacle.isEmpty {
                 let job = try LiveMount(cluster, "volume/data", at: "job")
                 defer { job.end() }
-                #expect(LiveMount.shell("dd if=/dev/urandom of=next bs=1M count=8 conv=fsync", in: job.path).status != 0)
+                // More than the 16 MiB of the reserve that a mount's writes may use.
+                #expect(LiveMount.shell("dd if=/dev/urandom of=next bs=1M count=28 conv=fsync", in: job.path).status != 0)
                 #expect(job.log.contains("atoll volume prune data"), "\(job.log)")
                 _ = job.unmount()
             }

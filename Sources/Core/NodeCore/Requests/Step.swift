@@ -11,7 +11,7 @@ struct Step: Hashable, Comparable {
         var words: String {
             switch self {
             case .lookup, .call, .write: "the leader of the primary region"
-            case .readIndex: "the leader to confirm its leadership"
+            case .readIndex: "a majority to confirm the leader"
             case .propose: "a majority of the replicas"
             case .store: "this node's disk"
             case .place: "data replication"
