@@ -46,6 +46,8 @@ package struct ReplicaPlanner {
     package let avoiding: [NodeID]
     /// The region that writes most, where it is not the home.
     package let writers: RegionID?
+    /// Whether a region that votes loses its vote to one that is clearly nearer. Otherwise it keeps its vote at any distance.
+    package var followsDistance = false
 
     package init(
         group: GroupID, purpose: GroupPurpose, policy: ReplicationPolicy, table: RegionTable, keeping: ReplicaPlan? = nil,
@@ -122,7 +124,13 @@ package struct ReplicaPlanner {
         let first = order.filter { $0 == home } + order.filter { $0 == centre && $0 != home }
         let others = order.filter { !first.contains($0) }
         let voting = keeping?.voterRegions ?? []
-        let preferred = first + others.filter { voting.contains($0) } + others.filter { !voting.contains($0) }
+        // A challenger must be a fifth and 5 ms nearer, so that noise in the measurements moves nothing.
+        func rank(_ region: RegionID) -> Duration {
+            let distance = table.roundTrip(centre, region)
+            guard voting.contains(region) else { return distance }
+            return followsDistance ? distance * 4 / 5 - .milliseconds(5) : .seconds(-1)
+        }
+        let preferred = first + others.enumerated().sorted { (rank($0.element), $0.offset) < (rank($1.element), $1.offset) }.map(\.element)
         switch preferred.count {
         case 1: return [(preferred[0], min(nodes(preferred[0]), Self.maximumVotersPerRegion))]
         case 2:

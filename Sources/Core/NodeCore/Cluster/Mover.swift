@@ -4,12 +4,33 @@ import Primitives
 
 /// The state that the catalog's leader keeps between its passes over the replica plans.
 struct Mover {
-    /// Everything that a plan depends on, except for round-trip times, which alone move nothing.
+    /// Everything that a plan depends on.
     struct Outlook: Equatable {
         let applied: UInt64
         let lost: [NodeID]
         let absent: [NodeID]
+        let distancesSampled: Instant?
     }
+
+    /// The last few samples of the round-trip times between regions, oldest first. A vote moves only if all of them agree.
+    struct Distances {
+        private static let (period, count) = (Duration.seconds(10), 3)
+
+        private var tables: [Catalog.RegionTable] = []
+        private(set) var sampled: Instant?
+
+        /// Empty until there are enough samples.
+        var steady: [Catalog.RegionTable] { tables.count == Self.count ? tables : [] }
+
+        func isDue(_ now: Instant) -> Bool { sampled.map { $0 + Self.period <= now } ?? true }
+
+        mutating func add(_ table: Catalog.RegionTable, now: Instant) {
+            tables = tables.filter { $0.regions == table.regions }.suffix(Self.count - 1) + [table]
+            sampled = now
+        }
+    }
+
+    var distances = Distances()
 
     /// The group that was examined last.
     private(set) var cursor = GroupID.catalog

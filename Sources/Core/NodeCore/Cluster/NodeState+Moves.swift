@@ -8,7 +8,8 @@ import Primitives
 // group another plan where the one in force names a node that is dead for too long, that drains or was
 // removed, or where the nodes as they are allow a better one: a region without a replica, too few of
 // them. `ReplicaPlanner` keeps what it can, so nothing moves for the sake of order alone. A group that
-// is on its way to a plan gets another one only where that plan cannot be reached any more.
+// is on its way to a plan gets another one only where that plan cannot be reached any more. A healthy
+// volume's votes move to regions that have been clearly nearer for 20 s.
 
 extension NodeState {
     /// Groups looked at in a second.
@@ -24,8 +25,14 @@ extension NodeState {
         let state = catalog
         rebalancer.mover.noteLost(among: state, swim, besides: settings.id, now: now)
         let lost = rebalancer.mover.lost(for: settings.replicaGrace, now: now)
+        // Up to three regions all vote.
+        if state.regionTable.regions.count > 3, rebalancer.mover.distances.isDue(now) {
+            let sample = regionTable()
+            rebalancer.mover.distances.add(sample, now: now)
+        }
         let outlook = Mover.Outlook(
-            applied: groups.with(.catalog) { $0.applied } ?? 0, lost: lost, absent: swim.absentMembers)
+            applied: groups.with(.catalog) { $0.applied } ?? 0, lost: lost, absent: swim.absentMembers,
+            distancesSampled: rebalancer.mover.distances.sampled)
         guard !rebalancer.mover.isQuiet(outlook) else { return }
         let table = regionTable()
         var left = settings.movesPerSecond
@@ -43,10 +50,30 @@ extension NodeState {
             guard !record.isSettled || mayHaveMajority(record.plan, outlook) else { continue }
             let next = nextPlan(
                 id, record.plan, record.policy, writers: record.writers, isSettled: record.isSettled, lost: lost, table, state)
-            if let next { change(id, to: next, record.planRevision, &left, into: &effects) }
+            if let next = next ?? nearerPlan(record, table) { change(id, to: next, record.planRevision, &left, into: &effects) }
         }
         let isWhole = looked < Self.lookedAt && left > 0
         rebalancer.mover.endPass(stoppedAt: isWhole ? nil : place, hasMoved: left < settings.movesPerSecond, outlook)
+    }
+
+    /// The same replicas with the votes in nearer regions. Nil unless all replicas are up, and every recent sample gives that plan.
+    private func nearerPlan(_ record: FilesystemRecord, _ table: Catalog.RegionTable) -> ReplicaPlan? {
+        let (plan, samples) = (record.plan, rebalancer.mover.distances.steady)
+        guard plan.purpose == .volume, record.isSettled, samples.first?.regions == table.regions,
+            plan.replicas.allSatisfy({ table.node($0.node).map { $0.isAlive && $0.acceptsData } ?? false })
+        else { return nil }
+        func planned(_ sample: Catalog.RegionTable) -> ReplicaPlan? {
+            guard plan.regions.allSatisfy({ sample.link(record.leaderRegion, $0) != .unknown }) else { return nil }
+            var planner = ReplicaPlanner(
+                group: record.group, purpose: .volume, policy: record.policy, table: sample.replacingNodes(table.nodes), keeping: plan,
+                writers: record.writers)
+            planner.followsDistance = true
+            return try? planner.plan(home: plan.home)
+        }
+        guard let next = planned(table), next.voterRegions != plan.voterRegions, next.voters.count == plan.voters.count,
+            next.replicas.map(\.node).sorted() == plan.replicas.map(\.node).sorted(), samples.allSatisfy({ planned($0) == next })
+        else { return nil }
+        return next
     }
 
     /// A group without a majority cannot move. Its plan must then keep naming its voters, which is how other nodes know that it is
