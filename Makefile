@@ -58,7 +58,7 @@ DEMO_DIR ?=
 .PHONY: demo test test-long build release packages test-packages check format format-check bench soak soak-mount fuzz mutants hashes record-hashes scenarios clean \
     docs docs-check lint python-environment test-python test-browser test-client quick bench-python bench-dashboard bench-trees bench-follow \
     install uninstall dist test-dist test-operator test-mounts test-containers test-kubernetes kubernetes-tests test-s3 test-upgrade bench-s3 \
-    bench-weights bench-release test-old-kernel pictures toolchain test-systemd
+    bench-weights bench-release bench-traces test-old-kernel pictures toolchain test-systemd
 
 # `atoll demo`, with the release build or the program that ATOLL_BINARY names. DEMO_OPTIONS are passed to `atoll compare`.
 expanded = $(patsubst ~/%,$(HOME)/%,$(1))
@@ -248,6 +248,10 @@ bench-weights: release
 # From a tag to a loaded model in another region. Needs root. BENCH_ARGS takes --model and --rounds.
 bench-release: release python-environment
 	$(SCRATCH)/sdk/venv/bin/python Tests/Benchmarks/bench_release.py $$(./deploy/binary-path.sh $(SCRATCH)/release release) $(BENCH_ARGS)
+
+# Replayed traces of five real programs beside their live runs. Needs FUSE. BENCH_ARGS takes --only, --runs, --keep and --replay-only.
+bench-traces: release python-environment test-packages
+	$(SCRATCH)/sdk/venv/bin/python Tests/Benchmarks/trace_accuracy.py $$(./deploy/binary-path.sh $(SCRATCH)/release release) $(BENCH_ARGS)
 
 # Trees of small files: put and get, git status, and a million files. Needs root.
 bench-trees: release

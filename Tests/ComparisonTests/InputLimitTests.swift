@@ -64,6 +64,11 @@ func refusal<Value>(_ read: () throws -> Value) -> SettingsError? {
         #expect(error?.description.hasPrefix("file-size=256 MiB: workload w is too large to simulate") == true)
     }
 
+    @Test func onlyLargeBareFactorsGetANotice() {
+        #expect(SweepPlan.notice(for: "rtt=5,50")?.hasSuffix("write rtt=5ms,50ms") == true)
+        for text in ["rtt=0.5,2", "rtt=5x,50x", "rtt=5ms,50ms", "regions=5,50"] { #expect(SweepPlan.notice(for: text) == nil) }
+    }
+
     @Test func aTraceThatCannotFitIsRefused() {
         let read = #"{"at": 3, "region": "home", "op": "read", "path": "x", "offset": "1TiB", "bytes": 1}"#
         let error = refusal { try WorkloadTraceFile.parse(TraceTests.text + read, name: "t") }

@@ -31,6 +31,15 @@ import Workloads
         "sep=,\n# Exported: today; by \"us\nDetails,,Values\nfrom , to, Rtt Ms,\n,,ms\n ZRH ,nyc,８５．５\nzrh.,sao,\"1,205\"\nnyc,sao,1.15E+02",
         "\"rtt_s\",\"to\",\"from\",\"note\"\n\"0,0855\",nyc,zrh,\"a \"\"b\"\";\nc\"\n\"1,205\",sao,zrh\n\"0,115\",sao,nyc\n1.4,,Total",
         "```csv\n,src,dst,min,avg,max\n0,zrh,nyc,1,85,999\n1,nyc,zrh,1,86,999\n2,zrh,sao,1,1205,2000\n3,nyc,sao,1,115,999\n```",
+        "## Pings\n\nMeasured today, by us.\n\n| | zrh | nyc | sao |\n|:--|--:|--:|--:|\n| **zrh** | - | **85.5** | 1205 |\n| `nyc` | | | 115 |",
+        "From | To | RTT (ms)\n---|---|---\nzrh | nyc | 85,5\nzrh | sao | 1205\nnyc | sao | 115",
+        "┌─────┬─────┬──────┐\n│ zrh │ nyc │ 85.5 │\n│ zrh │ sao │ 1205 │\n│ nyc │ sao │  115 │\n└─────┴─────┴──────┘",
+        "Pings of 2026\n\n      zrh   nyc   sao\nzrh        85.5  1205\nnyc  85.5         115\nsao  1205   115",
+        "from  zrh  nyc      sao\n----  ---  -------  -------\nzrh        85,5 ms  1205 ms\nnyc                 115 ms",
+        "     zrh  nyc  sao\nzrh    0 85.5 1205\nnyc 85.5    0  115\nsao 1205  115    0",
+        "zrh nyc sao\nzrh - 85.5 1205\nnyc - - 115\nsao - - -", "zrh nyc sao\nzrh 0\nnyc 85.5 0\nsao 1205 115 0",
+        "zrh nyc 85.5\nzrh  sao   1205\nnyc sao 115 ms", "from to rtt (s)\nzrh nyc 0.0855\nzrh sao 1.205\nnyc sao 0.115",
+        "Round trips in seconds\nzrh nyc 0.0855\nzrh sao 1.205\nnyc sao 0.115",
     ])
     func everyFormGivesTheSameRoundTrips(text: String) throws {
         let source = try RegionMapSource(Array(text.utf8), path: "t.CSV")
@@ -64,7 +73,11 @@ import Workloads
         (",a,b\na,,5\nb,5\nA,,6", "row 4, column 1: duplicate region 'a'"),
         (",a,b\naa,1,5\nb,5,1", "row 2, column 1: region 'aa' has no column, and 'a' has no row"),
         ("a,b,5\na,\"c,5", "row 2, column 2: unterminated quote"),
-        ("a,b,5\nc,d,5\na,c,", "no link between a and c, a and d, b and c, b and d;"),
+        (",fra,nyc\nFrankfurt,,85\nNew York,86,", "region 'frankfurt' has no column, and 'fra' has no row"),
+        ("a b c\na 5 6\nb 7", "row 3: values are missing, and the columns are not aligned"),
+        ("a  b  5\na  c  timeout", "row 2, column 3: invalid round trip 'timeout'"),
+        ("site,latitude,longitude\nfra,50,8\nams,52,4", "no table of round trips found"),
+        ("a,b,0", "no round-trip times"),
     ])
     func errorsNameTheCell(text: String, expected: String) {
         let error = #expect(throws: SettingsError.self) { try map(text) }
@@ -84,7 +97,45 @@ import Workloads
 
     @Test func allThatIsMissingIsReportedAtOnce() {
         let error = #expect(throws: SettingsError.self) { try map("regions: [a, b, c]\nlinks:\n- between: [a, b]\n- rtt_ms: 5", "t.yaml") }
-        #expect(error?.reason == "missing links[0].rtt_ms (line 3), links[1].between (line 4); no link between a and c, b and c")
+        #expect(error?.reason == "missing links[0].rtt_ms (line 3), links[1].between (line 4)")
+    }
+
+    @Test func namesMayHaveSpacesBetweenWideColumns() throws {
+        let table = try map(
+            """
+            Source       East US  East US 2  West Europe
+            East US               8          85
+            East US 2    8
+            West Europe  85
+            """, "t.txt")
+        #expect(table.regions.map(\.title) == ["East US", "East US 2", "West Europe"])
+        #expect(table.links.map(\.roundTrip.inMilliseconds) == [8, 85, 8, 85])
+    }
+
+    @Test(arguments: [
+        ("a,b,5\nc,d,5\na,c,", ["a", "b"], "a and c, a and d, b and c, b and d"),
+        (",a,b,c,d\na,,5,,7\nb,5,,6,8\nc,,6,,\nd,7,8,,", ["a", "b", "d"], "a and c, c and d"),
+        ("Source,a,b,c\na,,80,170\nb,81,,230\nd,240,20,", ["a", "b", "c"], "c and d"),
+        ("from,c,d\na,80,170\nb,81,230", ["a", "c"], "a and b, c and d"),
+        ("links: [{between: [a, b], rtt_ms: 5}, {between: [c, d], rtt_ms: 5}]", ["a", "b"], "a and c, a and d, b and c, b and d"),
+    ])
+    func gapsAreRefusedOnlyAmongTheRegionsThatRun(text: String, usual: [String], gaps: String) throws {
+        let table = try map(text, "t.txt")
+        #expect(table.hasGaps && RegionChoice.regions(of: table) == usual)
+        #expect(try !table.restricted(to: usual).hasGaps)
+        let error = #expect(throws: UnknownRegion.self) { try table.restricted(to: ["a", "b", "c", "d"]) }
+        #expect(error?.description.hasPrefix("the map t has no round-trip time between \(gaps);") == true)
+    }
+
+    @Test func anEditKeepsTheRestOfTheMapAndIsNamed() throws {
+        var source = try RegionMapSource(Array("links: [{between: [a, b], rtt_ms: 5, gbps: [1, 2]}]".utf8), path: "mine.yaml")
+        #expect(try map(source.yaml, "map.yaml").name == "mine")
+        try source.setRoundTrip(between: ["b", "a"], milliseconds: 50)
+        try source.setRoundTrip(between: ["a", "c"], milliseconds: 7.5)
+        let edited = try map(source.yaml, "map.yaml")
+        #expect(edited.name == "mine-edited" && edited.source.hasPrefix("edited round-trip times"))
+        #expect(edited.links.map(\.roundTrip.inMilliseconds) == [50, 7.5, 50, 7.5])
+        #expect(edited.links.map { $0.bytesPerSecond / 125_000_000 } == [1, 5, 2, 5])
     }
 
     @Test func defaultRegionsAndPrimary() throws {

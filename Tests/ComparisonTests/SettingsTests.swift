@@ -70,10 +70,8 @@ import Workloads
         ("rtt_ms: 10", "rtt_ms: -4", "t.yaml:12: links[0].rtt_ms: -4 is out of range; 0 to 10000"),
         ("[a, b]", "[a, bb]", "t.yaml:12: links[0].between[1]: bb is not among the regions; did you mean b or a?"),
         ("[a, b]", "[a, a]", "t.yaml:12: links[0].between: both ends are a; use same_region for traffic within a region"),
-        (
-            "  - {between: [a, b], rtt_ms: 10, gbps: 1}", "  []",
-            "t.yaml:11: links: no link between a and b; every pair of regions needs one"
-        ),
+        ("  - {between: [a, b], rtt_ms: 10, gbps: 1}", "  []", "t.yaml:11: links: no round-trip times"),
+        ("name: t", "name: none", "t.yaml:2: name: 'none' is reserved"),
         ("latitude: 1", "latitude: 91", "t.yaml:10: regions.b.latitude: 91 is out of range; -90 to 90"),
         ("flow_window: 1MiB", "flow_window: 1 XB", "t.yaml:7: flow_window: expected a size, found '1 XB'; use a form such as 4096, 64KiB"),
         ("rtt_ms: 10, ", "", "t.yaml:11: links: missing links[0].rtt_ms (line 12)"),

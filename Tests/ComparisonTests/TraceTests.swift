@@ -53,7 +53,7 @@ import Workloads
         (#""offset": 0,"#, #""ofset": 0,"#, "t.jsonl:3: ofset: unknown key; did you mean offset?"),
         (#""path": "data""#, #""path": "../x""#, "t.jsonl:2: path: invalid path '../x'"),
         (#""bytes": 8192"#, #""bytes": -1"#, "t.jsonl:5: bytes: expected an integer from 1 to"),
-        (#""atoll_trace": 1"#, #""atoll_trace": 3"#, "t.jsonl:1: atoll_trace: unsupported version 3"),
+        (#""atoll_trace": 1"#, #""atoll_trace": 4"#, "t.jsonl:1: atoll_trace: unsupported version 4"),
         (#""client": "b", "region": "far", "op": "stat""#, #""client": "b", "region": "home", "op": "stat""#, "b was in far before"),
         (#"{"at": 0.5"#, #""at": 0.5"#, "t.jsonl:6: expected a JSON object"),
     ])
@@ -75,7 +75,8 @@ import Workloads
             return try await ComparisonRunner(client: cluster, clock: cluster, options: options) { _ in }.run()
         }
         options.nonce = 1
-        let simulated = SimulatedWorld.Options(map: map, seed: 1, costs: .none, version: "test")
+        var simulated = SimulatedWorld.Options(map: map, seed: 1, costs: .none, version: "test")
+        simulated.modelsMounts = true
         return try await SimulatedComparison(options: options, world: simulated).run { _ in }
     }
 
@@ -94,7 +95,7 @@ import Workloads
         #expect(report.results.allSatisfy { $0.errors == 0 })
         // Written and renamed: a commit for each, on the volume.
         #expect(report.row("mine", "volume", "north", "commit", "cold")?.samples == 6)
-        #expect(report.notes.contains { $0.contains("of 8 events began more than 100 ms after their time") })
+        #expect(report.notes.contains { $0.contains("of 24 events began more than 100 ms after their time") })
     }
 
     /// As a mount writes it: all that a trace may hold, and how each kind answers.
@@ -123,7 +124,7 @@ import Workloads
         for (operation, nfs, volume) in expected {
             for (kind, count) in [("nfs", nfs), ("volume", volume)] {
                 let rows = report.results.filter { $0.kind == kind && $0.region == "east" && $0.operation == operation }
-                #expect(rows.reduce(0) { $0 + $1.samples } == 3 * count, "\(kind) \(operation): \(report.notes)")
+                #expect(rows.reduce(0) { $0 + $1.samples } == count, "\(kind) \(operation): \(report.notes)")
             }
         }
         #expect(report.notes.contains { $0.contains("volume: its 2 locks are left out") }, "\(report.notes)")

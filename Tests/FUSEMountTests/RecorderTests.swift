@@ -21,8 +21,8 @@ import Testing
         let cases: [(RequestSubject, error: Int32, bytes: UInt64, asked: Bool, String?)] = [
             (.init(.lookup, root, a), 0, 0, true, #""stat","path":"a""#),
             (.init(.lookup, root, a), ENOENT, 0, true, #""missing","path":"a""#),
-            // Told from what the mount knew.
-            (.init(.lookup, root, a), 0, 0, false, nil), (.init(.getattr, 2), 0, 0, false, nil),
+            // Answered from the mount's cache.
+            (.init(.lookup, root, a), 0, 0, false, #""stat","path":"a""#), (.init(.getattr, 2), 0, 0, false, nil),
             (.init(.getattr, 2), 0, 0, true, #""stat","path":"file""#), (.init(.getattr, root), 0, 0, true, nil),
             (.init(.readdir, root), 0, 0, true, #""list""#), (.init(.readdir, root), 0, 0, false, nil),
             (.init(.open, 2, detail: .opens(writing: false)), 0, 0, true, #""open","path":"file""#),
@@ -65,6 +65,19 @@ import Testing
             Self.words)
     }
 
+    @Test func timeInRequestsIsNotThinkTime() {
+        var threads = RecordedThreads()
+        func note(_ request: RequestName, by process: Int32, took: Duration = .zero, isRecorded: Bool = true) -> (Int, Duration)? {
+            let entry = RequestLog.Entry(
+                subject: .init(request, 2), process: process, processName: "x", began: Date(), took: took, error: 0, trace: RequestTrace())
+            return threads.note(entry, isRecorded: isRecorded)
+        }
+        #expect(note(.flush, by: 70, took: .seconds(3_600), isRecorded: false)?.0 == 1)
+        #expect(note(.open, by: 70).map { $0 == (1, .zero) } == true)
+        #expect(note(.open, by: 71).map { $0 == (2, .zero) } == true)
+        #expect(note(.release, by: 70) == nil && note(.read, by: 0) == nil)
+    }
+
     /// Programs do more than the file takes: it ends there, whatever comes later, and the mount's end tells.
     @Test func aDiskThatIsTooSlow() throws {
         let path = FileManager.default.temporaryDirectory.appendingPathComponent("recorded-\(UInt64.random(in: 0 ... .max))").path
@@ -105,7 +118,7 @@ import Testing
         for subject in subjects { add(subject, to: recorder) }
         #expect(recorder.end() == 0)
         let lines = try String(contentsOfFile: path, encoding: .utf8).split(separator: "\n")
-        #expect(lines.first == #"{"atoll_trace":2,"name":"nfs-my-share","home":"north"}"#)
+        #expect(lines.first == #"{"atoll_trace":3,"name":"nfs-my-share","home":"north"}"#)
         // Seen as it was at the beginning, and published at the end, as a mount does with a volume.
         let verbs = lines.dropFirst().compactMap { $0.components(separatedBy: #""op":""#).last?.split(separator: "\"").first }
         #expect(verbs == ["reload", "create", "write", "close", "commit"], "\(lines)")

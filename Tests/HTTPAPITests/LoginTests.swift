@@ -117,6 +117,7 @@ import Testing
             #expect(try await send(.GET, "/v1/cluster").text.contains("\"volumes\":1"))
             #expect(try await send(.DELETE, "/v1/filesystems/\(mine)").status == 403)
             #expect(try await send(.DELETE, "/v1/faults").status == 403)
+            #expect(try await [send(.GET, "/v1/map").status, send(.POST, "/v1/map").status] == [403, 403])
             try await fixture.client.revokeToken(token.id)
             #expect(try await [send(.GET, "/v1/cluster").status, send(.GET, "/").status] == [401, 401])
         }

@@ -75,6 +75,33 @@ import Testing
         func active() -> [RegionFault] { faults.withLock { $0 } }
         func inject(_ fault: RegionFault) { faults.withLock { $0.append(fault) } }
         func heal() { faults.withLock { $0 = [] } }
+
+        let edits = Mutex<[MapEdit]>([])
+        func map() -> (name: String, links: [MapLink]) { ("pings", [MapLink(regions: ["a", "b"], roundTripMilliseconds: 20.5)]) }
+        func changeMap(_ edit: MapEdit) -> [String] {
+            edits.withLock { $0.append(edit) }
+            return ["changed"]
+        }
+    }
+
+    @Test func mapEditsAreCheckedBeforeTheyAreApplied() async throws {
+        let injector = RecordedFaults()
+        try await Fixture.run(faults: injector) { fixture in
+            let link = #"{"regions":["a","b"],"rtt_ms":30}"#
+            for body in [
+                "{}", #"{"links":[]}"#, #"{"table":5}"#, #"{"table":"a,b,5","links":[\#(link)]}"#, #"{"links":[\#(link),\#(link)]}"#,
+                #"{"links":[{"regions":["a"],"rtt_ms":5}]}"#, #"{"links":[{"regions":["a","b"],"rtt_ms":0}]}"#,
+                #"{"links":[{"regions":["a","b"],"rtt_ms":5,"gbps":1}]}"#,
+            ] {
+                let answer = try await fixture.raw(.POST, "/v1/map", body: body)
+                #expect(answer.status == 400, "\(body)")
+            }
+            #expect(try await fixture.raw(.POST, "/v1/map", body: #"{"links":[\#(link)]}"#).text.contains(#""changes":["changed"]"#))
+            #expect(try await fixture.raw(.POST, "/v1/map", body: #"{"table":"a,b,5"}"#).status == 200)
+            let edits = injector.edits.withLock { $0 }
+            #expect(edits == [.links([MapLink(regions: ["a", "b"], roundTripMilliseconds: 30)]), .table("a,b,5")])
+            #expect(try await fixture.raw(.GET, "/v1/map").text.contains(#""links":[{"regions":["a","b"],"rtt_ms":20.5}]"#))
+        }
     }
 
     @Test func faultsAreCheckedBeforeTheyAreInjected() async throws {
@@ -100,6 +127,8 @@ import Testing
             let injected = try await fixture.raw(.POST, "/v1/faults", body: #"{"kind":"kill","regions":["a"]}"#)
             #expect(try await [injected.code, fixture.raw(.DELETE, "/v1/faults").code] == ["not_permitted", "not_permitted"])
             #expect(try await fixture.raw(.GET, "/v1/cluster").text.contains("\"faults\":null"))
+            let changed = try await fixture.raw(.POST, "/v1/map", body: #"{"table":"a,b,5"}"#)
+            #expect(try await [changed.code, fixture.raw(.GET, "/v1/map").code] == ["not_permitted", "not_permitted"])
         }
     }
 }

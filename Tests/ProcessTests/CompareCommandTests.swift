@@ -10,6 +10,7 @@ extension Processes {
             defer { cluster.end() }
             try FileManager.default.createDirectory(at: cluster.folder.appendingPathComponent("in"), withIntermediateDirectories: true)
             _ = try cluster.write("in/seed", "from the input\n")
+            #expect(LiveMount.shell("head -c 200000 /dev/urandom > in/model", in: cluster.folder.path).status == 0)
             // `mkdir` fails if a run sees an earlier run's files.
             let script =
                 "mkdir new && head -c 300000 /dev/urandom > new/data && cat seed - && echo 'a  b' >> seed"
@@ -22,6 +23,8 @@ extension Processes {
             #expect((report["results"] as? [Any])?.isEmpty == true && report["faults"] as? [String: Any] == nil)
             let runs = try #require((report["program"] as? [String: Any])?["runs"] as? [[String: Any]], "\(result)")
             #expect(runs.count == 4)
+            let input = (report["program"] as? [String: Any])?["input_replication"] as? [String: Any]
+            #expect((200_000..<400_000).contains(input?["wan_bytes"] as? Int ?? 0), "\(String(describing: input))")
             for run in runs {
                 let name = "\(run["kind"] as? String ?? "")-\(run["region"] as? String ?? "")"
                 let log = try String(contentsOf: cluster.folder.appendingPathComponent("out/command-\(name).log"), encoding: .utf8)

@@ -104,7 +104,7 @@ extension Processes {
             }
             #expect(has("queue", "nfs", "east", "acquire-lock") != nil && has("queue", "volume", "east", "lock-refused") != nil)
             #expect(rows.allSatisfy { $0["workload"] as? String != "tiny" || $0["errors"] as? Int == 0 }, "\(result.errors)")
-            let client = LiveMount.obstacle.isEmpty ? "mount" : "modelled-nfs"
+            let client = LiveMount.obstacle.isEmpty ? "mount" : "modelled-mount"
             #expect(report["client"] as? String == client && has("tiny", "nfs", "east", "read-latest")?["client"] as? String == client)
             for kind in ["nfs", "volume"] {
                 #expect(has("tiny", kind, "east", "read-latest")?["wan_round_trips_median"] as? Double ?? 0 >= 1)

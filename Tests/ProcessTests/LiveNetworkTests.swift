@@ -207,6 +207,20 @@ extension Processes {
             #expect(FileManager.default.contents(atPath: got).map(Array.init) == bytes)
         }
 
+        @Test func aNewMapReachesTheRouterAndTheTCPBuffers() throws {
+            let cluster = try LocalCluster(regions: ["a", "b"], options: ["--network", "namespaces"])
+            defer { cluster.end() }
+            func buffers() -> String { cluster.run(["run", "--region", "a", "--", "cat", "/proc/sys/net/ipv4/tcp_rmem"]).output }
+            let unshaped = buffers()
+            let map = try cluster.write("far.yaml", "{flow_window: 1000000, links: [{between: [a, b], rtt_ms: 80}]}")
+            #expect(cluster.run(["up", "--detach", "--map", map]).output.contains("a - b: round trip 0 ms -> 80 ms"))
+            let times = try LiveNetwork(cluster).connects(from: "a", to: cluster.node(in: "b").http, count: 3)
+            #expect(times.count == 3 && times.allSatisfy { $0 > 75 }, "\(times)")
+            #expect(buffers().contains("1700000"))
+            #expect(cluster.run(["up", "--detach", "--map", "none"]).status == 0)
+            #expect(buffers() == unshaped)
+        }
+
         @Test func whatCanNotBeIsRefusedBeforeAnythingIsMade() async throws {
             let folder = FileManager.default.temporaryDirectory.appendingPathComponent("atoll-test-\(UInt64.random(in: 0 ... .max))")
             try FileManager.default.createDirectory(at: folder, withIntermediateDirectories: true, attributes: [.posixPermissions: 0o777])

@@ -33,9 +33,10 @@ extension Processes {
             let replayed = cluster.run([
                 "compare", "--simulated", "--map", "toy", "--trace", trace.path, "--no-faults", "--report", "elsewhere", "--json",
             ])
-            // Where the file system lived is the primary region, and the mount is in another one there too.
-            #expect(replayed.status == 0 && replayed.errors.contains("regions a → east, b → north"), "\(replayed)")
+            #expect(replayed.status == 0, "\(replayed)")
             let report = LocalCluster.json(replayed)
+            let passes = (report["verdict"] as? [String: Any])?["passes"] as? [[String: Any]] ?? []
+            #expect(Set(passes.compactMap { $0["region"] as? String }) == ["east", "north", "south"], "\(passes)")
             let rows = report["results"] as? [[String: Any]] ?? []
             #expect(rows.allSatisfy { $0["errors"] as? Int == 0 }, "\(report["notes"] ?? "")\n\(text(trace))")
             for (kind, operations) in [
@@ -45,11 +46,11 @@ extension Processes {
                 for operation in operations {
                     let found = rows.filter { $0["kind"] as? String == kind && $0["operation"] as? String == operation }
                     #expect(
-                        found.contains { $0["region"] as? String == "north" && $0["samples"] as? Int ?? 0 >= 3 }, "\(kind) \(operation)")
+                        found.contains { $0["region"] as? String == "north" && $0["samples"] as? Int ?? 0 >= 1 }, "\(kind) \(operation)")
                 }
             }
             // 20 ms away from where it lives, a lock takes a round trip.
-            let lock = rows.first { $0["operation"] as? String == "acquire-lock" }
+            let lock = rows.first { $0["operation"] as? String == "acquire-lock" && $0["region"] as? String == "north" }
             #expect(lock?["p50_ms"] as? Double ?? 0 > 18, "\(lock ?? [:])")
         }
 

@@ -15,13 +15,23 @@ extension Processes {
             (["--simulated", "-w", "podcasts"], "unknown workload 'podcasts'; did you mean podcast?"),
             (["--simulated", "--nodes-per-region", "0"], "--nodes-per-region 0: give 1 to 9"),
             (["--simulated", "--costs", "missing.json"], "--costs missing.json: cannot be read"),
-            (["--simulated", "--sweep", "rtt"], "give a parameter and its values, such as rtt=0.5,1,2"),
-            (["--simulated", "--sweep", "speed=2"], "speed: no such parameter; known: home, regions, rtt, file-size"),
+            (["--simulated", "--sweep", "rtt"], "give a parameter and its values, such as rtt=20ms,100ms"),
+            (["--simulated", "--sweep", "speed=2"], "speed: no such parameter; known: home, regions, rtt, bandwidth, file-size"),
             (["--simulated", "--sweep", "rtt=1,fast"], "rtt=fast: give factors from 0.01 to 100"),
             (["--simulated", "--sweep", "regions=3,300"], "regions=300: give numbers from 1 to"),
             (["--simulated", "--sweep", "home=us-east-1,moon"], "region moon: the map aws has no such region"),
             (["--simulated", "--sweep", "file-size=1MiB,2 miles"], "file-size=2 miles: give sizes from 4KiB to 256MiB"),
-            (["--simulated", "-w", "small-files", "--sweep", "file-size=1MiB,2MiB"], "none of these workloads has large files"),
+            (["--simulated", "-w", "small-files", "--sweep", "file-size=1MiB,2MiB"], "workload small-files has no large files"),
+            (["--simulated", "-w", "podcast", "-w", "dataset", "--sweep", "reads-per-write=1,9"], "workload dataset has no writes"),
+            (["--simulated", "--sweep", "rtt=20ms,2"], "rtt=2: give times from 0.1ms to 2000ms; do not mix times and factors"),
+            (["--simulated", "--sweep", "rtt=2,2x"], "a value is given twice"),
+            (["--simulated", "--sweep", "bandwidth=100,200"], "bandwidth=100: give rates from 1Mbit to 100Gbit"),
+            (["--simulated", "--regions", "us-east-1", "--sweep", "rtt=1ms,2ms"], "there is no remote region"),
+            (["--simulated", "--sweep", "rtt=1,2", "--sweep", "regions=1,2"], "--sweep regions=1,2: a run has one sweep"),
+            (["--simulated", "--regions", "us-east-1,eu-west-1", "--sweep", "regions=2,3"], "--regions names only 2"),
+            (["--simulated", "--regions", "us-east-1", "--sweep", "home=us-east-1,eu-west-1"], "eu-west-1 is not among --regions"),
+            (["--simulated", "--primary", "us-east-1", "--sweep", "home=us-east-1,eu-west-1"], "remove --primary"),
+            (["--simulated", "-w", "revision", "--input", "/usr/lib", "--sweep", "file-size=1MiB,2MiB"], "remove --input"),
             (["--simulated", "--sweep", "rtt=1,2", "--advise"], "--sweep and --advise exclude each other"),
             (["--simulated", "--advise", "--clients", "us-east-1"], "--clients us-east-1: expected REGION=COUNT"),
             (
@@ -82,19 +92,30 @@ extension Processes {
         /// The farther the regions, the longer the network file system takes, while the volume's reads stay as they are.
         @Test func aSweepGivesCurves() async throws {
             try await inFolder { folder in
-                let arguments = ["--simulated", "--map", "toy", "-w", "shared-cache", "--no-faults", "--sweep", "rtt=0.1,10"]
+                let arguments = ["--simulated", "--map", "toy", "-w", "shared-cache", "--no-faults", "--sweep", "rtt=5ms,500ms"]
                 let sweep = try section("sweep", arguments, in: folder)
                 #expect(sweep["parameter"] as? String == "rtt" && (sweep["points"] as? [Any])?.count == 2)
                 let curve = try #require((sweep["curves"] as? [[String: Any]])?.first)
                 let times = try #require(curve["nfs_ms"] as? [Double])
                 #expect(times.count == 2 && times[1] > 10 * times[0], "\(times)")
+                let regions = try #require(sweep["region_curves"] as? [[String: Any]])
+                #expect(regions.count == 3 && regions.last?["rtt_ms"] as? [Double] == [5, 500], "\(regions)")
                 #expect(FileManager.default.fileExists(atPath: folder.appendingPathComponent("atoll-report/report.html").path))
+            }
+        }
+
+        @Test func aSweepChoosesAmongTheNamedRegions() async throws {
+            try await inFolder { folder in
+                let arguments = ["--simulated", "-w", "shared-cache", "--no-faults", "--regions", "us-east-1,sa-east-1,eu-west-1"]
+                let curves = try section("sweep", arguments + ["--sweep", "regions=1,2"], in: folder)["region_curves"] as? [[String: Any]]
+                #expect(curves?.map { $0["region"] as? String } == ["us-east-1", "eu-west-1"])
             }
         }
 
         /// The second point is the slower one: a home far from the others, clients farther away, more bytes.
         @Test(arguments: [
             ("home=north,south", ["north", "south"]), ("regions=1,3", ["1", "3"]), ("file-size=1MiB,8MiB", ["1.00 MiB", "8.00 MiB"]),
+            ("bandwidth=1Gbit,10Mbit", ["1Gbit", "10Mbit"]), ("reads-per-write=1,10", ["1", "10"]),
         ])
         func eachParameterMovesTheCurves(plan: String, labels: [String]) async throws {
             let workload = """
@@ -108,10 +129,13 @@ extension Processes {
                 limits: {prepare_seconds: 10, cold_seconds: 10, warm_seconds: 1}
                 mix:
                   save-checkpoint: {cold: 2, warm: 0}
+                  resume: {cold: 1, warm: 0}
                 """
             try await inFolder { folder in
                 try Data(workload.utf8).write(to: folder.appendingPathComponent("saves.yaml"))
-                let arguments = ["--simulated", "--map", "toy", "--primary", "north", "-w", "saves.yaml", "--no-faults", "--sweep", plan]
+                let arguments = [
+                    "--simulated", "--map", "toy", "--regions", "north,east,south", "-w", "saves.yaml", "--no-faults", "--sweep", plan,
+                ]
                 let sweep = try section("sweep", arguments, in: folder)
                 #expect(sweep["parameter"] as? String == plan.components(separatedBy: "=")[0])
                 #expect((sweep["points"] as? [[String: Any]])?.compactMap { $0["label"] as? String } == labels)

@@ -94,7 +94,7 @@ import Testing
 
     @Test func answerFollowsTheResults() throws {
         let usual = try part(withLostPrimary(), "p", "answer")
-        #expect(usual.contains("NFS is slow outside its region, and it goes down with that region."))
+        #expect(usual.contains("NFS is slower outside its region, and it goes down with that region."))
         #expect(usual.contains("NFS was down for 11.0 s and the volume kept serving"))
         #expect(try !part(ReportFixture.usual, "p", "answer").contains("down"))
         let reversed = ReportFixture.report(
@@ -102,6 +102,8 @@ import Testing
             mix: [("stat", 1)])
         let answer = try part(reversed, "p", "answer")
         #expect(answer.contains("no overall advantage") && answer.contains("Outside us-east-1, NFS was 2.0–3.0× faster in 2 of 2 cases."))
+        #expect(HTMLReport(reversed).text().contains("<h1>NFS was faster outside us-east-1</h1>"))
+        #expect(HTMLReport(ReportFixture.usual).text().contains("<h1>Why was single-region NFS superseded?</h1>"))
     }
 
     @Test func availabilityCountsClientsOutsideTheLostRegion() throws {
@@ -142,16 +144,19 @@ import Testing
         #expect(page.components(separatedBy: "<figure").count == 2 && !page.contains("id=\"missing\"") && !page.contains("superseded"))
     }
 
-    @Test func theAnswerNamesBarsThatPointTheOtherWay() throws {
-        let report = ReportFixture.report(
+    @Test func exceptionsAreWorkloadsNotOperations() throws {
+        var report = ReportFixture.report(
             [
                 .init(operation: "stat", kind: "nfs", medians: [1, 900, 900]),
                 .init(operation: "stat", kind: "volume", medians: [1, 1, 1]),
                 .init(operation: "publish", kind: "nfs", medians: [9, 9, 9]),
                 .init(operation: "publish", kind: "volume", medians: [80, 80, 80]),
             ], mix: [("stat", 1), ("publish", 1)])
+        #expect(try !part(report, "p", "answer").contains("publish"))
+        report.workloads.append(.init(name: "saves", title: "", imitates: "", repetitions: 1, mix: [], inputs: []))
+        report.verdict.passes.append(.init(workload: "saves", region: "eu-west-1", cache: "cold", rttMs: 70, nfsMs: 1, volumeMs: 2))
         let answer = try part(report, "p", "answer")
-        #expect(answer.contains("in 2 of 2 cases; NFS led in “publish a file”.") && !answer.contains("NFS is slow outside"))
+        #expect(answer.contains("in 2 of 3 cases; NFS was faster in saves.") && answer.contains("slower in most cases"))
     }
 
     @Test func theVolumesCostIsOnTheFirstScreen() throws {

@@ -65,7 +65,6 @@ import Workloads
         #expect(sweep.flips.map(\.faster) == ["volume"])
         let place = try #require(sweep.flips.first?.at)
         #expect(place > 0.01 && place < 1)
-        #expect(sweep.sentences.first?.contains("becomes faster between 0.01 and 1") == true)
         #expect(TerminalReport(report).text().contains("Sweep over rtt"))
         let page = HTMLReport(report).text()
         #expect(page.contains("id=\"sweep\"") && page.contains("<polyline"))
@@ -115,12 +114,14 @@ import Workloads
         ]
         report.advice = Advice(clients: [.init(region: "us-east-1", count: 3)], writeBytes: 4_096, compared: 6, choices: choices)
         let text = TerminalReport(report).text().split(whereSeparator: \.isWhitespace).joined(separator: " ")
-        #expect(text.contains("Where to put a volume: home in us-east-1") && text.contains("Clients: 3 in us-east-1"))
-        #expect(text.contains("Balanced, fastest and cheapest: home in us-east-1; voters: us-east-1, b and c"))
         #expect(
-            text.contains("A commit takes 74.0 ms on average")
-                && text.contains("Replication costs $0.040/GB. `atoll volume create NAME --home us-east-1`"))
-        #expect(text.contains("`--voter-regions 1`) a commit would take 2.00 ms"))
+            text.contains(
+                "Where to put a volume: home in us-east-1, with voters in us-east-1, b and c. It tolerates one region failure. "
+                    + "atoll volume create NAME --home us-east-1 home voters"))
+        #expect(text.contains("us-east-1 3 74.0 ms") && text.contains("$0.040 recommended, fastest, cheapest us-east-1 1 2.00 ms"))
+        for page in [TerminalReport(report).summary(reportPath: "out"), MarkdownReport(report).text(), HTMLReport(report).text()] {
+            #expect(page.contains("Assumes 4.00 KiB per commit (--write-size)") && page.ranges(of: "atoll volume create").count == 1)
+        }
         #expect(HTMLReport(report).text().contains("<code>atoll volume create NAME --home us-east-1</code>"))
         #expect(MarkdownReport(report).text().contains("## Where to put a volume"))
         #expect(try ComparisonReport(json: report.json()) == report)

@@ -71,7 +71,7 @@ import Testing
     func anyReportFitsOneScreen(text: String, size: Int) {
         let screen = summary(full(text, regions: size, workloads: size))
         let lines = screen.components(separatedBy: "\n")
-        #expect(lines.count <= 45 && lines.last == "Report: out/report.html")
+        #expect(lines.count <= 45 && lines.suffix(2) == ["Report: out/report.html", "Repeat: \(ReportFixture.usual.command)"])
         #expect(lines.allSatisfy { line in line.count + line.count(where: { $0 == "東" }) <= 120 })
         #expect(screen.contains("of 32 regions") == (size == 32))
     }
@@ -84,14 +84,34 @@ import Testing
         ]
         for text in [summary(report), TerminalReport(report).text(), MarkdownReport(report).text()].map(words) {
             #expect(text.hasPrefix(report.provenance))
+            // The one screen of a sweep omits the workloads' table.
+            let marks = marks.filter { !text.contains("Report: out") || $0 != "by client region" }
             let places = try marks.map { try #require(text.range(of: $0)).lowerBound }
             #expect(places == places.sorted())
         }
     }
 
     @Test func verboseFormStartsWithTheSummary() {
-        let start = summary(ReportFixture.usual).dropLast("Report: out/report.html".count)
+        let start = summary(ReportFixture.usual).components(separatedBy: "Report: ")[0]
         #expect(TerminalReport(ReportFixture.usual).text().hasPrefix(start))
+    }
+
+    @Test func everyFormEndsWithItsCommand() {
+        var report = ReportFixture.usual
+        report.command = "atoll compare --report " + String(repeating: "long/", count: 30) + " -- sh -c 'a\nb'"
+        for text in [summary(report), TerminalReport(report).text()] { #expect(text.hasSuffix("\nRepeat: \(report.command)")) }
+        #expect(MarkdownReport(report).text().hasSuffix("\n\n    \(report.command.replacing("\n", with: "\n    "))\n"))
+    }
+
+    @Test func aStallIsShownBesideDowntime() {
+        var report = ReportFixture.usual
+        report.faults = loss()
+        for (index, ms) in [7_600.0, 7_700, 110, 1_900].enumerated() { report.faults?.records[0].clients[index].longestStallMs = ms }
+        for text in [summary(report), MarkdownReport(report).text()] {
+            #expect(words(text).contains("7.50 s (longest stall 7.70 s); volume reads and writes had no downtime (longest stall 1.90 s)."))
+        }
+        #expect(MarkdownReport(report).text().contains("| eu-west-1: longest stall | 7.60 s | 7.70 s | 110 ms | 1.90 s |"))
+        #expect(HTMLReport(report).text().contains("the volume kept serving (longest stall 1.90 s)"))
     }
 
     @Test func firstLineSaysWhetherTheRunWasSimulated() {

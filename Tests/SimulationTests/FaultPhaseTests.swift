@@ -42,6 +42,8 @@ import Workloads
         for region in regions.dropFirst() {
             let writer = try #require(lost.client("volume", region, "write"))
             #expect(writer.succeededMeanwhile > 0 && writer.unavailableMs < 8_000, "\(region): \(writer.unavailableMs)")
+            // Commits wait for an election, even if none of them fails.
+            #expect(try #require(writer.longestStallMs) > max(500, writer.longestMs))
         }
         for client in faults.records.flatMap(\.clients) { #expect(client.hasEnded, "\(client.kind) \(client.region) \(client.operation)") }
         // Nothing acknowledged is lost.

@@ -27,6 +27,19 @@ import Workloads
         if let scenario { #expect("\(scenario.name).yaml" == name) }
     }
 
+    @Test func onlyTheRegionsThatRunNeedLinks() throws {
+        let map = try RegionMapSource(Array("a,b,10\na,c,20\nb,c,30\nc,d,40".utf8), path: "t.csv").map()
+        func scenario(_ nodes: String) throws -> Scenario {
+            let text = "{schema: 1, name: s, title: S, nodes: \(nodes), gossip_only: true, duration_s: 1}"
+            return try Scenario(settings: SettingsFile.parse(text, name: "s.yaml"), map: map)
+        }
+        #expect(try scenario("{c: 1, d: 1}").options.map == map.restricted(to: ["c", "d"]))
+        let error = #expect(throws: SettingsError.self) { try scenario("{a: 1, d: 1}") }
+        #expect(error?.reason.contains("no round-trip time between a and d") == true)
+        let drawn = (1...40).map { Scenario.swarm(map, seed: $0).options.map }
+        #expect(drawn.allSatisfy { !$0.hasGaps } && drawn.contains { $0.regions.count == 3 })
+    }
+
     /// Some of them, as far as a debug build runs them in seconds.
     @Test(arguments: [
         "steady-3", "steady-5", "steady-12", "roaming-writer", "log-rot", "home-region-lost", "bit-rot", "clock-jumps", "full-disks",

@@ -2,8 +2,8 @@ internal import Primitives
 
 // A trace as it is written: lines of JSON (`docs/reference/workloads.md`).
 extension Trace {
-    /// 2: locks, attributes, copies, names that are missing, opens by themselves.
-    package static let schema = 2
+    /// 2: locks, attributes, copies, names that are missing, opens by themselves. 3: `thread` and `think`.
+    package static let schema = 3
 
     /// The first line.
     package var header: String {
@@ -11,9 +11,7 @@ extension Trace {
     }
 
     package static func line(_ event: Event, of client: Client) -> String {
-        let microseconds = event.at.inNanoseconds / 1_000
-        let fraction = String(microseconds % 1_000_000)
-        var out = "{\"at\":\(microseconds / 1_000_000).\(String(repeating: "0", count: 6 - fraction.utf8.count))\(fraction)"
+        var out = "{\"at\":\(seconds(event.at))"
         out += ",\"client\":\(quoted(client.name)),\"region\":\(quoted(client.region)),\"op\":\"\(event.verb.rawValue)\""
         if !event.path.isEmpty { out += ",\"path\":\(quoted(event.path))" }
         switch event.verb {
@@ -22,7 +20,15 @@ extension Trace {
         case .read, .write, .lock, .lockShared, .unlock: out += ",\"offset\":\(event.offset),\"bytes\":\(event.bytes)"
         default: break
         }
+        if let thread = event.thread { out += ",\"thread\":\(thread)" }
+        if let think = event.think { out += ",\"think\":\(seconds(think))" }
         return out + "}"
+    }
+
+    private static func seconds(_ span: Duration) -> String {
+        let microseconds = span.inNanoseconds / 1_000
+        let fraction = String(microseconds % 1_000_000)
+        return "\(microseconds / 1_000_000).\(String(repeating: "0", count: 6 - fraction.utf8.count))\(fraction)"
     }
 
     /// As RFC 8259, §7, wants it.

@@ -38,6 +38,10 @@ package struct Trace: Hashable, Sendable {
         package var to: String
         package var offset: UInt64
         package var bytes: UInt32
+        /// The thread or process of the client that made the call; nil if unknown.
+        package var thread: Int?
+        /// The time that this thread spent outside the file system since its previous event.
+        package var think: Duration?
         package init(at: Duration, client: Int, verb: Verb, path: String = "", to: String = "", offset: UInt64 = 0, bytes: UInt32 = 0) {
             self.at = at
             self.client = client

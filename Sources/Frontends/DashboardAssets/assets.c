@@ -24,6 +24,9 @@ static const unsigned char compare_charts_js[] = {
 static const unsigned char compare_faults_js[] = {
 #embed "static/compare-faults.js"
 };
+static const unsigned char compare_map_js[] = {
+#embed "static/compare-map.js"
+};
 static const unsigned char compare_probe_js[] = {
 #embed "static/compare-probe.js"
 };
@@ -200,6 +203,7 @@ static const atoll_asset assets[] = {
     ASSET("static/base.css", base_css),
     ASSET("static/compare-charts.js", compare_charts_js),
     ASSET("static/compare-faults.js", compare_faults_js),
+    ASSET("static/compare-map.js", compare_map_js),
     ASSET("static/compare-probe.js", compare_probe_js),
     ASSET("static/compare-samples.js", compare_samples_js),
     ASSET("static/compare.css", compare_css),

@@ -34,9 +34,17 @@ package struct ComparisonOptions: Sendable {
     package var keep = false
     /// An interrupted run gives a report of what it has, with a note, instead of an error.
     package var tellsPartly = false
-    /// The mounts that a live run's workloads use; nil for the modelled NFS client.
-    package var mounts: (any MountSource)? { didSet { client = mounts == nil ? .modelledNFS : .mount } }
-    package internal(set) var client = ClientKind.modelledNFS
+    /// The real mounts that a live run's workloads use, if any.
+    package var mounts: (any MountSource)?
+    /// Whether clients without a real mount use the model of one, instead of the model of Linux's NFS client.
+    package var modelsMounts = false
+    /// The client of a workload, and that of a trace.
+    package var client: ClientKind { mounts == nil ? traceClient : .mount }
+    var traceClient: ClientKind { modelsMounts ? .modelledMount : .modelledNFS }
+    /// Whether `map` has the round-trip times that the links have now. Otherwise the cluster's measurements come first.
+    package var mapIsExact = false
+    /// Sentences on how the links of a running cluster differ from its map.
+    package var linkNotes: [String] = []
     /// Whether to measure the time and the bytes that a new file costs each kind.
     package var measuresReplication = false
     package var world = "live"

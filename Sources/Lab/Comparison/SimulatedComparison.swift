@@ -1,3 +1,4 @@
+internal import FileTrace
 internal import Primitives
 package import Reports
 internal import Workloads
@@ -15,7 +16,11 @@ package struct SimulatedComparison: Sendable {
         self.options.regions = world.map.regions.map(\.id)
         self.options.world = "simulated"
         self.options.mounts = nil
-        self.options.client = world.modelsMounts ? .modelledMount : .modelledNFS
+        self.options.modelsMounts = world.modelsMounts
+        // Under virtual time, a lone client's repetitions differ only by jitter.
+        for index in options.workloads.indices where options.workloads[index].trace?.clients.count == 1 {
+            self.options.workloads[index].repetitions = 1
+        }
         self.options.tellsPartly = true
         self.options.nonce = world.seed
         self.options.method = Self.method(world)
@@ -24,6 +29,7 @@ package struct SimulatedComparison: Sendable {
 
     /// A function of the options: the same seed gives the same rows.
     package func run(progress: @escaping @Sendable (String) -> Void) async throws -> ComparisonReport {
+        _ = try world.map.restricted(to: world.map.regions.map(\.id.name))
         let simulated = SimulatedWorld(world)
         let runner = ComparisonRunner(
             client: simulated, clock: simulated, cells: simulated, stage: simulated, options: options

@@ -130,12 +130,14 @@ package actor SimulatedWorld: WorkloadClient, RunClock, CellRunner {
         }
     }
 
-    /// A volume whose voters are in so many regions: 1, 3 or 5.
-    func createVolume(named name: String, home: RegionID, voterRegions: Int) throws -> FilesystemID {
+    /// The parameters are those of `atoll volume create`. An empty `stored` stands for all regions.
+    func createVolume(named name: String, home: RegionID, voterRegions: Int = 5, stored: [RegionID] = [], onDemand: [RegionID] = [])
+        throws -> FilesystemID
+    {
         try start()
         defer { tell() }
         do {
-            return try run.create(name, .volume, home: home, voterRegions: UInt32(voterRegions))
+            return try run.create(name, .volume, home: home, voterRegions: UInt32(voterRegions), stored: stored, onDemand: onDemand)
         } catch {
             throw ComparisonError(error.description)
         }

@@ -34,6 +34,8 @@ package struct Workload: Hashable, Sendable {
     package var mix: [Mix]
     /// What is replayed instead of dealing out the mix; nil for all workloads but a trace.
     package var trace: Trace?
+    /// Whether the trace's clients run in each region in turn, instead of where the trace puts them.
+    package var replaysEverywhere = false
 
     /// The real files that the preparation puts.
     package struct Inputs: Hashable, Sendable {

@@ -3,8 +3,10 @@ import FileAPI
 import Foundation
 import LocalCluster
 import NodeAPI
+import Primitives
+import Workloads
 
-/// Injects faults into a local cluster from one of its nodes, as `atoll fault` does.
+/// Injects faults into a local cluster from one of its nodes, as `atoll fault` does, and changes its map, as `atoll up --map` does.
 struct LocalFaults: FaultInjector {
     let directory: ClusterDirectory
 
@@ -48,6 +50,31 @@ struct LocalFaults: FaultInjector {
             let areLinksHealed = (try? await LinkFaults.heal(directory, "heal")) != nil
             try await RegionOutage.restartStopped(directory, "heal")
             if !areLinksHealed { try await LinkFaults.heal(directory, "heal") }
+        } catch {
+            throw Self.failure(error)
+        }
+    }
+
+    func map() throws(FileFailure) -> (name: String, links: [MapLink]) {
+        do {
+            let file = try ClusterFile.require(directory, "read map")
+            let map = try RegionMapFile.current(file, directory)
+            let links = file.regionPairs.map { a, b in
+                MapLink(regions: [a, b], roundTripMilliseconds: map?.roundTrip(RegionID(a), RegionID(b))?.inMilliseconds ?? 0)
+            }
+            return (file.map, links)
+        } catch {
+            throw Self.failure(error)
+        }
+    }
+
+    func changeMap(_ edit: MapEdit) async throws(FileFailure) -> [String] {
+        do {
+            switch edit {
+            case .links(let links):
+                return try await MapChange.set(links.map { ($0.regions, $0.roundTripMilliseconds) }, in: directory).changedLinks
+            case .table(let text): return try await MapChange.replace(with: text, in: directory).changedLinks
+            }
         } catch {
             throw Self.failure(error)
         }

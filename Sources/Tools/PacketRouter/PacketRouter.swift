@@ -72,6 +72,7 @@ package final class PacketRouter {
 
     /// New rules, and regions that come to those that are there.
     package func update(_ new: RouterSettings) throws {
+        if new.window != settings.window { for device in devices { try device.setWindow(new.window) } }
         settings.rules = new.rules
         for (place, region) in new.regions.enumerated() where place >= devices.count {
             let device = try TunDevice.region(place, settings.subnet, window: settings.window)

@@ -36,6 +36,16 @@ struct TunDevice: Sendable {
         }
     }
 
+    /// Resizes a region's TCP buffers. Without a window, they get the sizes of the machine's own namespace.
+    func setWindow(_ window: Int?) throws {
+        guard let namespace else { return }
+        let own = ["ipv4/tcp_rmem", "ipv4/tcp_wmem"].compactMap { setting in Self.read("/proc/sys/net/\(setting)").map { (setting, $0) } }
+        let settings = window == nil ? own : Self.settings(window: window)
+        try NetworkNamespace.within("/proc/self/fd/\(namespace)") {
+            for (setting, value) in settings { Self.write(value, to: "/proc/sys/net/\(setting)") }
+        }
+    }
+
     func end() {
         close(file)
         if let namespace { close(namespace) }
@@ -75,6 +85,15 @@ struct TunDevice: Sendable {
         guard file >= 0 else { return }
         _ = value.withCString { Glibc.write(file, $0, strlen($0)) }
         close(file)
+    }
+
+    private static func read(_ path: String) -> String? {
+        let file = open(path, O_RDONLY | O_CLOEXEC)
+        guard file >= 0 else { return nil }
+        defer { close(file) }
+        var bytes = [UInt8](repeating: 0, count: 256)
+        let count = Glibc.read(file, &bytes, 256)
+        return count > 0 ? String(decoding: bytes[..<count], as: UTF8.self) : nil
     }
 
     private static func check(_ result: Int32, _ operation: String, _ object: String) throws {

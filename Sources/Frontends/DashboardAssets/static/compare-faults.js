@@ -1,12 +1,13 @@
 // The buttons that inject and heal faults on a local cluster, and the marks that faults leave on the charts.
 import { api } from "./api.js";
+import { enableMapDialog } from "./compare-map.js";
 import { badge, byId, el, update } from "./dom.js";
 import { moveTo, onCluster, originOf } from "./live.js";
 
 const SLOW_MS = 300;
 const MARKS_KEPT = 50;
 
-/** Faults and heals as {time, label, isFault}, oldest first. They come from the cluster's status, so the CLI's faults show too. */
+/** Faults, heals and map edits as {time, label, isFault}, oldest first. Faults come from the cluster's status, so the CLI's show too. */
 export const marks = [];
 
 let cluster;
@@ -134,6 +135,7 @@ export function showFaultControls(status) {
   const onPress = (id, action) => byId(id).addEventListener("click", () => byId(id).ariaDisabled !== "true" && action());
   for (const kind of ["kill", "isolate", "slow"]) onPress(kind, () => inject(selectedFaults()[kind]));
   onPress("heal", () => run("Healing…", "Cannot heal", () => api("DELETE", "/faults", { timeoutMs: 90000 })));
+  enableMapDialog(() => marks.push({ time: performance.now(), label: "latency changed", isFault: false }));
   byId("faults").addEventListener("change", render);
   byId("faults").hidden = false;
   explainMove(regions);

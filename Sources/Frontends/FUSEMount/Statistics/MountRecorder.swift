@@ -21,6 +21,17 @@ package final class MountRecorder: Sendable {
         /// Since when a volume would have something to commit.
         var changed: Duration?
         var leftOut = 0
+        var threads = RecordedThreads()
+        /// The directory that each thread has listed since it opened it.
+        var listed: [Int32: UInt64] = [:]
+
+        /// The first read of a directory counts even if the mount had the listing, which a remote mount would not.
+        mutating func beginsListing(_ entry: RequestLog.Entry) -> Bool {
+            guard [.opendir, .readdir].contains(entry.subject.request) else { return false }
+            if listed.count > 1_024 { listed = [:] }
+            let isListed = entry.subject.request == .readdir || entry.trace.operations > 0
+            return exchange(&listed[entry.process], with: isListed ? entry.subject.number : nil) != entry.subject.number && isListed
+        }
     }
 
     /// Room for what the file says of lines that were left out.
@@ -56,10 +67,12 @@ package final class MountRecorder: Sendable {
 
     func add(_ entry: RequestLog.Entry, _ words: (RequestSubject) -> String) {
         let trace = entry.trace
-        guard var event = Self.event(entry.subject, error: entry.error, bytes: trace.bytes, asked: trace.operations > 0, words) else {
-            return
-        }
+        let asked = state.withLock { $0.beginsListing(entry) } || trace.operations > 0
+        let recorded = Self.event(entry.subject, error: entry.error, bytes: trace.bytes, asked: asked, words)
         state.withLock { state in
+            let caller = state.threads.note(entry, isRecorded: recorded != nil)
+            guard var event = recorded else { return }
+            (event.thread, event.think) = (caller?.thread, caller?.think)
             if state.began == nil {
                 state.began = trace.began
                 // A mount sees a volume as it was when it was made, and reloads nothing by itself.
@@ -99,15 +112,15 @@ package final class MountRecorder: Sendable {
         return leftOut
     }
 
-    /// Nil for what failed, what traces do not know, and what the mount has told of names and attributes without asking (`asked`): that
-    /// costs nothing elsewhere either. `bytes` were read or written.
+    /// Nil for what failed, what traces do not know, and attributes that the mount had cached (not `asked`). Every lookup counts: a replay
+    /// has a cache of its own. `bytes` were read or written.
     static func event(
         _ subject: RequestSubject, error: Int32, bytes: UInt64, asked: Bool, _ words: (RequestSubject) -> String
     ) -> Trace.Event? {
         guard error == 0 || (error == ENOENT && subject.request == .lookup) else { return nil }
         var event = Trace.Event(at: .zero, client: 0, verb: .stat)
         switch (subject.request, subject.detail) {
-        case (.lookup, _) where asked: event.verb = error == 0 ? .stat : .missing
+        case (.lookup, _): event.verb = error == 0 ? .stat : .missing
         case (.getattr, _) where asked: event.verb = .stat
         case (.readdir, _) where asked, (.opendir, _) where asked: event.verb = .list
         case (.open, .opens(let writing)): event.verb = writing ? .create : .open

@@ -1,4 +1,4 @@
-/// The OpenAPI schemas of the login, survey, fault and probe routes, as members of a JSON object.
+/// The OpenAPI schemas of the login, survey, fault, map and probe routes, as members of a JSON object.
 enum DashboardSchemas {
     static let text = """
         "Login": {"type": "object", "properties": {"token": {"type": "string"}, "admin": {"type": "boolean"},
@@ -47,6 +47,14 @@ enum DashboardSchemas {
         "Fault": {"type": "object", "required": ["kind", "regions"], "properties": {
             "kind": {"type": "string", "enum": ["isolate", "partition", "slow", "kill"]},
             "regions": {"type": "array", "items": {"type": "string"}}, "rtt_ms": {"type": "number"}}},
+        "MapLink": {"type": "object", "required": ["regions", "rtt_ms"], "properties": {
+            "regions": {"type": "array", "items": {"type": "string"}, "minItems": 2, "maxItems": 2}, "rtt_ms": {"type": "number"}}},
+        "Map": {"type": "object", "properties": {"name": {"type": "string"},
+            "links": {"type": "array", "items": {"$ref": "#/components/schemas/MapLink"}},
+            "changes": {"type": "array", "items": {"type": "string"}, "description": "after a change: the links that differ"}}},
+        "MapChange": {"type": "object", "description": "either links or table", "properties": {
+            "links": {"type": "array", "items": {"$ref": "#/components/schemas/MapLink"}},
+            "table": {"type": "string", "description": "the content of a map file"}}},
         "ProbeRequest": {"type": "object", "required": ["filesystem"], "properties": {"filesystem": {"type": "string"},
             "local": {"type": "boolean", "description": "probe from this node only"}}},
         "ProbeOutcome": {"type": "object", "properties": {"ms": {"type": ["number", "null"]}, "error": {"type": ["string", "null"]}}},

@@ -1,7 +1,7 @@
 internal import Foundation
 internal import Workloads
 
-/// CSV or TSV as rows of trimmed cells (RFC 4180 quoting). Blank rows and `#` comments are dropped; rows keep their numbers.
+/// CSV, TSV or a Markdown table as rows of trimmed cells (RFC 4180 quoting). Blank rows and `#` comments are dropped; rows keep their numbers.
 struct DelimitedText {
     struct Row {
         /// As a spreadsheet counts, from 1.
@@ -18,8 +18,14 @@ struct DelimitedText {
     let file: String
     private(set) var rows: [Row] = []
 
+    init(rows: [Row], file: String) {
+        self.file = file
+        self.rows = rows
+    }
+
     init(_ text: String, separator: Character, file: String) throws(SettingsError) {
         self.file = file
+        let padding = CharacterSet.whitespacesAndNewlines.union(CharacterSet(charactersIn: separator == "|" ? "*`" : ""))
         var cells: [String] = []
         var cell = ""
         var (number, line, firstLine) = (1, 1, 1)
@@ -35,7 +41,7 @@ struct DelimitedText {
                 isComment = letter == "#" && !isQuoted && cells.isEmpty && cell.isEmpty
                 if !isComment { cell.append(letter) }
             } else {
-                let trimmed = cell.trimmingCharacters(in: .whitespacesAndNewlines)
+                let trimmed = cell.trimmingCharacters(in: padding)
                 if cells.count < Self.columnsMax {
                     cells.append(trimmed)
                 } else if !trimmed.isEmpty {

@@ -43,6 +43,8 @@ struct RoundTripCell {
     var isBlank: Bool { Self.blanks.contains(text.lowercased()) }
     /// The label of a row or column that a spreadsheet computed from the others.
     var isSummary: Bool { Self.summaries.contains(key) }
+    /// A unit alone, with or without brackets.
+    var isUnit: Bool { Self.units[text.lowercased().trimmingCharacters(in: CharacterSet(charactersIn: "()[]"))] != nil }
     var isName: Bool { number == nil && !key.isEmpty }
 
     var number: Number? {

@@ -20,6 +20,7 @@ struct RoundTripLayout {
 
     /// The header is among this many rows.
     private static let headRows = 50
+    private static let sourceWords = ["from", "source", "src", "origin"]
 
     let table: DelimitedText
     /// Every mention of a region; the first is the default primary.
@@ -35,6 +36,8 @@ struct RoundTripLayout {
             try readMatrix(header: header, labels: labels)
         } else if let (first, from, to) = unlabelledPairs() {
             try readPairs(after: first - 1, from: from, to: to)
+        } else if let (header, labels) = rectangle() {
+            try readMatrix(header: header, labels: labels)
         } else {
             return nil
         }
@@ -53,7 +56,7 @@ struct RoundTripLayout {
     private func labelledPairs() -> (header: Int, from: Int, to: Int)? {
         for index in head {
             let words = cells(index).map(\.words)
-            let froms = words.map { $0.contains(where: ["from", "source", "src", "origin"].contains) }
+            let froms = words.map { $0.contains(where: Self.sourceWords.contains) }
             let tos = words.map { $0.contains(where: ["to", "destination", "dest", "dst", "target"].contains) }
             guard let from = words.indices.first(where: { froms[$0] && !tos[$0] }),
                 let to = words.indices.first(where: { tos[$0] && !froms[$0] }),
@@ -143,6 +146,15 @@ struct RoundTripLayout {
         return best
     }
 
+    /// A matrix whose rows and columns share no name. Only its corner, blank or labelled as the source, sets it apart from other tables.
+    private func rectangle() -> (header: Int, labels: Int)? {
+        guard let first = head.first(where: { hasNumber(table.rows[$0]) }), let labels = cells(first).firstIndex(where: \.isName),
+            let header = (0..<first).last(where: { cells($0).dropFirst(labels + 1).count(where: \.isName) >= 2 })
+        else { return nil }
+        let corner = RoundTripCell(table.rows[header][labels]).words
+        return corner.isEmpty || corner.contains(where: Self.sourceWords.contains) ? (header, labels) : nil
+    }
+
     private mutating func readMatrix(header index: Int, labels: Int) throws(SettingsError) {
         let header = table.rows[index]
         let data = table.rows[(index + 1)...].filter { !RoundTripCell($0[labels]).isSummary }
@@ -183,17 +195,22 @@ struct RoundTripLayout {
         names = columns.contains { $0.key == first } ? across + names : names + across
     }
 
-    /// In a triangle without a diagonal, one row and one column have no counterpart. With more values, they are one region spelled twice.
+    /// Rows and columns may name different regions. But a row and a column at the same position that mirror each other, and cross at a
+    /// lower value, are one region spelled in two ways.
     private func refuseMisspelling(across: [Place]) throws(SettingsError) {
         let (rows, columns) = (Set(names.map(\.cell.key)), Set(across.map(\.cell.key)))
-        guard let row = names.first(where: { !columns.contains($0.cell.key) }),
-            let column = across.first(where: { !rows.contains($0.cell.key) })
-        else { return }
-        let regions = rows.union(columns).count
-        let values = entries.count { $0.place.cell.number?.digits.contains(where: "123456789".contains) == true }
-        guard values > regions * (regions - 1) / 2 else { return }
-        throw table.error(
-            row.row, row.column, "region '\(row.cell.key)' has no column, and '\(column.cell.key)' has no row",
-            hint: "use the same names for rows and columns")
+        let positions = 0..<min(names.count, across.count)
+        func value(_ row: Int, _ column: Int) -> Double {
+            let number = entries[row * across.count + column].place.cell.number
+            return number.flatMap { $0.value(decimalMark: $0.decimalMark(unit: 1) ?? ".") } ?? 0
+        }
+        for index in positions where !columns.contains(names[index].cell.key) && !rows.contains(across[index].cell.key) {
+            let mirrored = positions.filter { $0 != index }.map { (value(index, $0), value($0, index)) }.filter { $0 > 0 && $1 > 0 }
+            guard !mirrored.isEmpty, mirrored.allSatisfy({ abs($0 - $1) <= max($0, $1) / 10 && value(index, index) < $0 }) else { continue }
+            let name = names[index]
+            throw table.error(
+                name.row, name.column, "region '\(name.cell.key)' has no column, and '\(across[index].cell.key)' has no row",
+                hint: "use the same names for rows and columns")
+        }
     }
 }

@@ -1,7 +1,7 @@
 internal import Foundation
 internal import Workloads
 
-/// A CSV or TSV table of round trips, converted to the settings of a region map.
+/// A table of round trips (CSV, TSV, Markdown or aligned with spaces), converted to the settings of a region map.
 struct RoundTripTable {
     private let file: String
     /// In file order.
@@ -35,13 +35,15 @@ struct RoundTripTable {
     /// Uses the first separator that gives a table of round trips.
     private static func layout(_ text: String, file: String) throws(SettingsError) -> RoundTripLayout {
         var failure: SettingsError?
-        for separator in "\t;," where text.contains(separator) {
+        let text = String(text.map { "│┃║".contains($0) ? "|" : $0 })
+        for separator in "|\t;," where text.contains(separator) {
             do throws(SettingsError) {
                 if let layout = try RoundTripLayout(DelimitedText(text, separator: separator, file: file)) { return layout }
             } catch {
                 failure = failure ?? error
             }
         }
+        if failure == nil, let layout = try AlignedText(text, file: file).layout() { return layout }
         throw failure
             ?? SettingsError(
                 file: file, line: 1, key: "", reason: "no table of round trips found",
@@ -97,24 +99,5 @@ struct RoundTripTable {
         entries.append(("regions", table(zip(ids, regions).map { ($0, table([("title", text($1.title))])) })))
         entries.append(("links", node(.list(links))))
         return table(entries)
-    }
-
-    /// `settings` as the text of a YAML file.
-    var yaml: String {
-        func flow(_ node: SettingsNode) -> String {
-            switch node.value {
-            case .scalar(let text): quoted(text)
-            case .list(let items): "[" + items.map(flow).joined(separator: items.count > 2 ? ",\n  " : ", ") + "]"
-            case .table(let entries): "{" + entries.map { "\(quoted($0.key)): \(flow($0.value))" }.joined(separator: ", ") + "}"
-            }
-        }
-        func quoted(_ text: String) -> String {
-            let letters = text.unicodeScalars.map { letter in
-                (32..<127).contains(letter.value) && letter != "\"" && letter != "\\"
-                    ? String(letter) : String(format: "\\U%08X", letter.value)
-            }
-            return "\"\(letters.joined())\""
-        }
-        return flow(settings) + "\n"
     }
 }

@@ -7,7 +7,7 @@ package import Workloads
 /// A trace as a file of JSON lines: a header, then one object for each event (`docs/reference/workloads.md`).
 /// Every error names file, line and key.
 package enum WorkloadTraceFile {
-    static let keys = ["at", "client", "region", "op", "path", "to", "offset", "bytes"]
+    static let keys = ["at", "client", "region", "op", "path", "to", "offset", "bytes", "thread", "think"]
 
     package static func read(_ path: String) throws(SettingsError) -> Trace {
         let bytes = try InputText.bytes(path, sizeMax: Trace.sizeMax)
@@ -91,6 +91,8 @@ package enum WorkloadTraceFile {
         let region = try line.text("region")
         let name = line.has("client") ? try line.text("client") : region
         var event = Trace.Event(at: at, client: try client(name, region, line, &trace), verb: verb)
+        if line.has("thread") { event.thread = Int(try line.number("thread", 0...UInt64(UInt32.max))) }
+        if line.has("think") { event.think = try line.seconds("think") }
         switch verb {
         case .commit, .reload: break
         case .list: event.path = line.has("path") ? try line.path("path") : ""
@@ -110,6 +112,7 @@ package enum WorkloadTraceFile {
             event.bytes = UInt32(min(left, UInt64(Trace.bytesMax)))
             trace.events.append(event)
             event.offset += UInt64(event.bytes)
+            event.think = event.think.map { _ in .zero }
             left -= UInt64(event.bytes)
         }
     }

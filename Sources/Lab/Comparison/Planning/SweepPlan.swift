@@ -1,48 +1,39 @@
+internal import Foundation
 package import Primitives
 package import Reports
 package import Workloads
 
-/// One thing that is changed from run to run of a simulated comparison.
+/// The parameter that a sweep varies, and its values.
 package enum SweepPlan: Sendable, Hashable {
     case home([RegionID])
     case regions([Int])
+    /// Factors on every round-trip time.
     case roundTrip([Double])
+    /// Milliseconds between the primary region and the farthest one.
+    case farthestRoundTrip([Double])
+    /// Mbit/s of every link between regions.
+    case bandwidth([Double])
     case fileSize([UInt64])
+    case readsPerWrite([Double])
 
-    /// Why a text is no plan.
+    /// Why a sweep is refused.
     package struct Mistake: Error, Sendable, CustomStringConvertible {
         package let description: String
         init(_ description: String) { self.description = description }
     }
 
-    package static let parameters = ["home", "regions", "rtt", "file-size"]
+    package static let parameters = ["home", "regions", "rtt", "bandwidth", "file-size", "reads-per-write"]
     static let pointsMax = 24
 
-    /// `home=us-east-1,eu-west-1`, `regions=3,5,7`, `rtt=0.5,1,2`, `file-size=64KiB,1MiB`. Regions are
-    /// those of `map`.
+    /// Parses `NAME=VALUE,…`, such as `rtt=20ms,100ms`. Regions are those of `map`.
     package init(_ text: String, map: RegionMap) throws(Mistake) {
-        let halves = text.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false).map(String.init)
-        guard halves.count == 2 else {
-            throw Mistake(
-                "\(text): give a parameter and its values, such as rtt=0.5,1,2; parameters: \(Self.parameters.joined(separator: ", "))")
-        }
-        guard Self.parameters.contains(halves[0]) else {
-            throw Mistake("\(halves[0]): no such parameter; \(Suggestion.sentence(for: halves[0], among: Self.parameters))")
-        }
-        let words = halves[1].split(separator: ",", omittingEmptySubsequences: false).map { $0.drop { $0 == " " } }.map(String.init)
-        guard (2...Self.pointsMax).contains(words.count) else { throw Mistake("\(text): give 2 to \(Self.pointsMax) values") }
-        guard Set(words).count == words.count else { throw Mistake("\(text): a value is given twice") }
-        switch halves[0] {
+        let (name, words) = try Self.split(text)
+        switch name {
         case "home":
-            var homes: [RegionID] = []
-            for word in words {
-                do {
-                    homes.append(try map.region(named: word))
-                } catch {
-                    throw Mistake(error.description)
-                }
-            }
-            self = .home(homes)
+            self = .home(
+                try words.map { word throws(Mistake) in
+                    do { return try map.region(named: word) } catch { throw Mistake("\(error)") }
+                })
         case "regions":
             self = .regions(
                 try words.map { word throws(Mistake) in
@@ -52,14 +43,17 @@ package enum SweepPlan: Sendable, Hashable {
                     }
                     return count
                 })
+        case "rtt" where words.contains { $0.hasSuffix("ms") }:
+            let advice = "give times from 0.1ms to 2000ms; do not mix times and factors"
+            self = .farthestRoundTrip(try Self.numbers(name, words, units: ["ms": 1], in: 0.1...2_000, advice))
         case "rtt":
-            self = .roundTrip(
-                try words.map { word throws(Mistake) in
-                    guard let factor = Double(word), factor.isFinite, (0.01...100).contains(factor) else {
-                        throw Mistake("rtt=\(word): give factors from 0.01 to 100")
-                    }
-                    return factor
-                })
+            let advice = "give factors from 0.01 to 100, such as 2x, or times, such as 50ms"
+            self = .roundTrip(try Self.numbers(name, words, units: ["": 1, "x": 1], in: 0.01...100, advice))
+        case "bandwidth":
+            let units = ["mbit": 1.0, "mbit/s": 1, "mbps": 1, "gbit": 1_000, "gbit/s": 1_000, "gbps": 1_000]
+            self = .bandwidth(try Self.numbers(name, words, units: units, in: 1...100_000, "give rates from 1Mbit to 100Gbit"))
+        case "reads-per-write":
+            self = .readsPerWrite(try Self.numbers(name, words, units: ["": 1], in: 0.001...1e6, "give numbers from 0.001 to 1000000"))
         case "file-size":
             self = .fileSize(
                 try words.map { word throws(Mistake) in
@@ -71,14 +65,56 @@ package enum SweepPlan: Sendable, Hashable {
                 })
         default: preconditionFailure("a parameter without a plan")
         }
+        guard Set(points.map(\.label)).count == words.count else { throw Mistake("\(text): a value is given twice") }
+    }
+
+    /// A notice for `rtt=20,50`, whose numbers are factors but look like milliseconds.
+    package static func notice(for text: String) -> String? {
+        guard let (name, words) = try? split(text), name == "rtt", words.contains(where: { Double($0) ?? 0 >= 10 }) else { return nil }
+        let times = words.filter { Double($0) != nil }.map { $0 + "ms" }.joined(separator: ",")
+        return "\(text) multiplies the map's round-trip times by these factors; for milliseconds, write rtt=\(times)"
+    }
+
+    private static func split(_ text: String) throws(Mistake) -> (name: String, words: [String]) {
+        let halves = text.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false).map(String.init)
+        guard halves.count == 2 else {
+            throw Mistake(
+                "\(text): give a parameter and its values, such as rtt=20ms,100ms; parameters: \(parameters.joined(separator: ", "))")
+        }
+        guard parameters.contains(halves[0]) else {
+            throw Mistake("\(halves[0]): no such parameter; \(Suggestion.sentence(for: halves[0], among: parameters))")
+        }
+        let words = halves[1].split(separator: ",", omittingEmptySubsequences: false).map { $0.trimmingCharacters(in: .whitespaces) }
+        guard (2...pointsMax).contains(words.count) else { throw Mistake("\(text): give 2 to \(pointsMax) values") }
+        return (halves[0], words)
+    }
+
+    /// `units` has the multiplier of each lowercase suffix.
+    private static func numbers(
+        _ name: String, _ words: [String], units: [String: Double], in range: ClosedRange<Double>, _ advice: String
+    ) throws(Mistake) -> [Double] {
+        try words.map { word throws(Mistake) in
+            let (digits, suffix) = Double(word) == nil ? numberAndSuffix(word) : (word, "")
+            guard let number = Double(digits), let unit = units[suffix], range.contains(number * unit) else {
+                throw Mistake("\(name)=\(word): \(advice)")
+            }
+            return number * unit
+        }
+    }
+
+    private static func numberAndSuffix(_ word: String) -> (String, String) {
+        let digits = word.prefix { $0.isNumber || $0 == "." }
+        return (String(digits), word.dropFirst(digits.count).drop { $0 == " " }.lowercased())
     }
 
     package var parameter: String {
         switch self {
         case .home: "home"
         case .regions: "regions"
-        case .roundTrip: "rtt"
+        case .roundTrip, .farthestRoundTrip: "rtt"
+        case .bandwidth: "bandwidth"
         case .fileSize: "file-size"
+        case .readsPerWrite: Sweep.readsPerWrite
         }
     }
 
@@ -87,134 +123,44 @@ package enum SweepPlan: Sendable, Hashable {
         case .home: "the primary region"
         case .regions: "number of regions: the primary and those nearest to it"
         case .roundTrip: "factor applied to every round-trip time of the map"
+        case .farthestRoundTrip: "round-trip time from the primary to the farthest region; all links are scaled alike"
+        case .bandwidth: "capacity of every link between regions"
         case .fileSize: "size of a large file, and of a checkpoint"
+        case .readsPerWrite: "cold read operations for each write operation; calculated from one run by scaling the time of its reads"
+        }
+    }
+
+    var unit: Sweep.Unit? {
+        switch self {
+        case .home, .regions, .readsPerWrite: nil
+        case .roundTrip: .factor
+        case .farthestRoundTrip: .milliseconds
+        case .bandwidth: .megabitsPerSecond
+        case .fileSize: .bytes
         }
     }
 
     package var points: [Sweep.Point] {
-        switch self {
+        func plain(_ value: Double) -> String { value == value.rounded() ? "\(Int(value))" : "\(Figure.rounded(value, 4))" }
+        return switch self {
         case .home(let homes): homes.map { .init(label: $0.name, value: nil) }
         case .regions(let counts): counts.map { .init(label: "\($0)", value: Double($0)) }
         case .roundTrip(let factors): factors.map { .init(label: "\(Figure.rounded($0, 4))", value: $0) }
+        case .farthestRoundTrip(let times): times.map { .init(label: plain($0) + "ms", value: $0) }
+        case .bandwidth(let rates): rates.map { .init(label: $0 < 1_000 ? plain($0) + "Mbit" : plain($0 / 1_000) + "Gbit", value: $0) }
         case .fileSize(let sizes): sizes.map { .init(label: Figure.bytes($0), value: Double($0)) }
-        }
-    }
-}
-
-/// A simulated comparison once for each point of a plan.
-package struct SweepRun: Sendable {
-    let base: SimulatedComparison
-    /// The whole map, for more regions.
-    let map: RegionMap
-    let plan: SweepPlan
-
-    /// Workloads that the parameter does not touch are left out.
-    package init(_ base: SimulatedComparison, map: RegionMap, plan: SweepPlan) throws(SweepPlan.Mistake) {
-        self.map = map
-        self.plan = plan
-        if case .fileSize = plan {
-            self.base = try Self.withLargeFiles(base)
-        } else {
-            self.base = base
-        }
-        for (index, point) in plan.points.enumerated() {
-            if let excess = DataLimits.excess(in: comparison(index)) {
-                throw SweepPlan.Mistake("\(plan.parameter)=\(point.label): \(excess)")
-            }
+        case .readsPerWrite(let ratios): ratios.map { .init(label: plain($0), value: $0) }
         }
     }
 
-    private static func withLargeFiles(_ base: SimulatedComparison) throws(SweepPlan.Mistake) -> SimulatedComparison {
-        var options = base.options
-        options.workloads.removeAll { $0.inputs.largeFiles == 0 }
-        guard !options.workloads.isEmpty else {
-            throw SweepPlan.Mistake("file-size: none of these workloads has large files; use dataset, podcast, checkpoint or revision")
+    /// Why the parameter has no effect on a workload; nil if it has one.
+    func obstacle(_ workload: Workload) -> String? {
+        switch self {
+        case .fileSize, .readsPerWrite: if workload.trace != nil { return "is a trace, whose operations are fixed" }
+        default: return nil
         }
-        options.inputs = nil
-        return SimulatedComparison(options: options, world: base.world)
-    }
-
-    /// The report of the first point, with the sweep; interrupted, what is known of it.
-    package func run(progress: @escaping @Sendable (String) -> Void) async throws -> ComparisonReport {
-        var reports: [ComparisonReport] = []
-        var failure = ""
-        var isPartial = false
-        for (index, point) in plan.points.enumerated() {
-            if Task.isCancelled, !reports.isEmpty { break }
-            progress("point \(index + 1) of \(plan.points.count): \(plan.parameter) \(point.label)")
-            let report: ComparisonReport
-            do {
-                report = try await comparison(index).run(progress: progress)
-            } catch let error as ComparisonError where !reports.isEmpty && !Task.isCancelled {
-                failure = "The sweep ended at \(point.label): \(error.description)"
-                progress("warning: \(failure)")
-                break
-            } catch  where Task.isCancelled && !reports.isEmpty {
-                // It had come to nothing at this point; the earlier ones are known.
-                break
-            }
-            if Task.isCancelled, !reports.isEmpty { break }
-            isPartial = Task.isCancelled
-            reports.append(report)
-        }
-        guard var first = reports.first else { throw CancellationError() }
-        first.sweep = Sweep(parameter: plan.parameter, meaning: plan.meaning, points: plan.points, reports: reports)
-        first.notes.append("Tables and verdict are for the sweep’s first point.")
-        if !failure.isEmpty {
-            first.notes.append(failure)
-        } else if isPartial {
-            first.notes.append("The sweep was interrupted within its first point.")
-        } else if reports.count < plan.points.count {
-            first.notes.append("The sweep was interrupted after \(reports.count) points.")
-        }
-        return first
-    }
-
-    func comparison(_ index: Int) -> SimulatedComparison {
-        var options = base.options
-        // Faults are no curve.
-        options.faults = nil
-        var world = base.world
-        switch plan {
-        case .home(let homes):
-            options.primary = homes[index]
-            if !world.map.contains(homes[index]) { world.map = part(world.map.regions.map(\.id.name) + [homes[index].name]) }
-        case .regions(let counts):
-            let home = options.primary
-            let near = map.regions.map(\.id).sorted { distance(home, $0) < distance(home, $1) }
-            world.map = part(near.prefix(counts[index]).map(\.name))
-        case .roundTrip(let factors): world.map = world.map.stretched(by: factors[index])
-        case .fileSize(let sizes):
-            for place in options.workloads.indices {
-                options.workloads[place].inputs.largeFileSize = sizes[index]
-                options.workloads[place].inputs.checkpointSize = sizes[index]
-            }
-            options.inputs = nil
-        }
-        let nodes = base.world.nodesPerRegion.values.max() ?? 1
-        for region in world.map.regions where world.nodesPerRegion[region.id] == nil { world.nodesPerRegion[region.id] = nodes }
-        return SimulatedComparison(options: options, world: world)
-    }
-
-    private func distance(_ home: RegionID, _ other: RegionID) -> (Int64, String) {
-        (home == other ? -1 : map.roundTrip(home, other)?.inNanoseconds ?? .max, other.name)
-    }
-
-    private func part(_ names: [String]) -> RegionMap { (try? map.restricted(to: names)) ?? map }
-}
-
-extension RegionMap {
-    /// The same with every round trip and its jitter times a factor; windows stay.
-    package func stretched(by factor: Double) -> RegionMap {
-        func times(_ duration: Duration) -> Duration { .nanoseconds(Int64(max(1, Double(duration.inNanoseconds) * factor))) }
-        let changed = links.map { link in
-            var link = link
-            link.roundTrip = times(link.roundTrip)
-            link.jitter = times(link.jitter)
-            return link
-        }
-        return RegionMap(
-            name: name, title: title, source: source, date: date, sameZone: sameZone, betweenZones: betweenZones, regions: regions,
-            links: changed)
+        if case .fileSize = self { return workload.inputs.largeFiles > 0 ? nil : "has no large files" }
+        if !workload.mix.contains(where: \.operation.countsAsRead) { return "has no reads" }
+        return workload.mix.contains(where: \.operation.countsAsWrite) ? nil : "has no writes"
     }
 }

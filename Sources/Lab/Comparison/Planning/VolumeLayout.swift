@@ -6,7 +6,7 @@ package import Workloads
 /// The machines of a cluster that is planned.
 package struct PlannedCluster: Sendable {
     let map: RegionMap
-    fileprivate let table: RegionTable
+    let table: RegionTable
 
     /// One node in each region of the map where `nodesPerRegion` says nothing.
     package init(map: RegionMap, nodesPerRegion: [RegionID: Int] = [:]) {
@@ -102,7 +102,10 @@ package struct VolumeLayout: Sendable {
     }
 
     /// Regions that may all be lost at one moment, whichever they are, while commits go on.
-    package var outlives: Int {
+    package var outlives: Int { Self.toleratedFailures(voters: voters) }
+
+    /// `voters` has the region of each voter.
+    static func toleratedFailures(voters: [RegionID]) -> Int {
         var shares: [Int] = []
         for (place, region) in voters.enumerated() where !voters[..<place].contains(region) { shares.append(voters.count { $0 == region }) }
         var left = voters.count

@@ -15,6 +15,8 @@ struct CellDriver: Sendable {
     var recorder: TraceRecorder?
     /// Takes the place of the cursor's session. The caller closes it.
     var mount: (any TimedSession)?
+    /// Whether a cursor without `mount` reaches a network file system through the model of one.
+    var modelsMounts = false
 
     /// A new file system may take some seconds to elect its leader.
     static let openTries = 100
@@ -36,8 +38,11 @@ struct CellDriver: Sendable {
             case .openSession where mount != nil:
                 cursor.complete(.sessionOpened, took: .zero, now: clock.now())
             case .openSession(let options):
-                let (result, opened) = await open(region, options, cursor.callLimit, by: client)
-                session = opened.map { NodeSession(session: $0, clock: clock) }
+                let model = modelsMounts && cursor.task.kind == .nfs ? cursor.mountRoot.map { MountModel(cursor.task, root: $0) } : nil
+                let (result, opened) = await open(region, model == nil ? options : MountModel.sessionOptions, cursor.callLimit, by: client)
+                session = opened.map { opened -> any TimedSession in
+                    if let model { ModelledMount(model, on: opened, clock: clock) } else { NodeSession(session: opened, clock: clock) }
+                }
                 cursor.complete(result, took: .zero, now: clock.now())
             case .closeSession:
                 await session?.close()
@@ -49,7 +54,7 @@ struct CellDriver: Sendable {
             case .perform(let operation, let payload):
                 guard let session = mount ?? session else { preconditionFailure("an operation without a session") }
                 let began = clock.now()
-                let (result, took) = await perform(operation, payload, in: session)
+                let (result, took) = await perform(operation, payload, in: session, programTime: cursor.programTime)
                 if let recorder, cursor is WorkloadCursor, case .done(let outcome) = result {
                     recorder.note(cursor.task, operation, payload: UInt64(payload?.length ?? 0), outcome.value, at: began)
                 }
@@ -85,17 +90,19 @@ struct CellDriver: Sendable {
         return (.failed(last), nil)
     }
 
-    private func perform(_ operation: FileOperation, _ payload: Payload?, in session: any TimedSession) async -> (StepResult, Duration) {
+    private func perform(_ operation: FileOperation, _ payload: Payload?, in session: any TimedSession, programTime: Instant?) async -> (
+        StepResult, Duration
+    ) {
         var took = Duration.zero
         do throws(FileFailure) {
             var bytes: ByteBuffer?
             if let payload { bytes = ByteBuffer(bytes: try inputs.bytes(payload, stamp: stamp)) }
             var written = bytes
             if case .read = operation { written = nil }
-            let result = await session.perform(operation, payload: written)
+            let result = await session.perform(operation, payload: written, programTime: programTime)
             took = result.took
             let (outcome, data) = try result.reply.get()
-            try check(operation, outcome, data, bytes)
+            if session.returnsContent { try check(operation, outcome, data, bytes) }
             return (.done(outcome), took)
         } catch {
             return (.failed(error), took)

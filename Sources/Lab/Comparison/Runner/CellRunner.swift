@@ -59,14 +59,14 @@ extension CellRunner {
 struct LiveCells: CellRunner {
     let client: any WorkloadClient
     let clock: any RunClock
-    var recorder: TraceRecorder?
-    var mounts: (any MountSource)?
+    let options: ComparisonOptions
 
     /// All mounts are made before the first cell starts, and removed after the last has ended, so neither disturbs a measurement.
     func run(_ cells: [Cell], note: @escaping @Sendable (WorkloadCursor.PutCounts) -> Void) async -> [CellResult] {
         let mounted = await Self.concurrently(cells) { cell -> Result<(any TimedSession)?, FileFailure> in
-            guard cell.cursor.suitsMount else { return .success(nil) }
-            do { return .success(try await mounts?.mount(cell.place.filesystem, for: cell.cursor.task)) } catch {
+            // A trace holds the kernel's requests, not system calls, so it always uses the model.
+            guard !(cell.cursor is TraceCursor), cell.cursor.mountRoot != nil else { return .success(nil) }
+            do { return .success(try await options.mounts?.mount(cell.place.filesystem, for: cell.cursor.task)) } catch {
                 return .failure(FileFailure(.ioError, operation: "mount", object: cell.cursor.title, cause: "\(error)"))
             }
         }
@@ -74,7 +74,7 @@ struct LiveCells: CellRunner {
             do throws(FileFailure) {
                 let driver = CellDriver(
                     client: client, clock: clock, filesystem: cell.place.filesystem, inputs: cell.place.inputs, stamp: cell.place.stamp,
-                    recorder: recorder, mount: try mount.get())
+                    recorder: options.recorder, mount: try mount.get(), modelsMounts: options.modelsMounts)
                 let began = clock.now()
                 var result = await driver.run(cell.cursor, note: note)
                 result.took = clock.now() - began

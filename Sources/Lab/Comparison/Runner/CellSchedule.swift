@@ -5,7 +5,8 @@ internal import Workloads
 ///
 /// A cell that uses this machine's processors runs alone: every cell on a volume, and the primary region's on NFS. Remote NFS clients
 /// mostly wait, so they overlap. Their small operations run in all regions and repetitions at once. Their bulk operations run one
-/// repetition at a time, because clients in one region share a link.
+/// repetition at a time, because clients in one region share a link. Cells that run alone start from another region in each repetition,
+/// so that no region is always measured first.
 struct CellSchedule {
     /// Cells that run concurrently.
     struct Batch {
@@ -33,7 +34,8 @@ struct CellSchedule {
                 batches.append(Batch(title: "\(title), all regions", tasks: tasks(regions, repetition)))
                 continue
             }
-            for region in overlaps ? Array(regions.prefix(1)) : regions {
+            let first = repetition % regions.count
+            for region in overlaps ? Array(regions.prefix(1)) : Array(regions[first...] + regions[..<first]) {
                 batches.append(Batch(title: "\(title), \(region)", tasks: tasks([region], repetition)))
             }
             if overlaps, has(portion) {

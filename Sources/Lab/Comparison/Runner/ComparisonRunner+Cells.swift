@@ -68,8 +68,30 @@ extension ComparisonRunner {
                     + "\(result.put.tree + result.put.large) of \(inventory.tree.count + inventory.large.count) files."
             )
         }
+        try await awaitBackgroundCopies(of: result.put.bytes, kind)
         gathered.traffic += traffic(workload, kind, "prepare", from: before, to: try await client.linkBytes())
         return result.put
+    }
+
+    /// A commit returns when each region has one copy. The nodes make the others in the background, after a pause of up to 5 s, and that
+    /// would slow down whichever region is measured first. Simulated nodes do not share a processor.
+    func awaitBackgroundCopies(of bytes: UInt64, _ kind: FilesystemKind) async throws {
+        guard kind == .volume, bytes >= 32 << 20, options.world != "simulated" else { return }
+        progress("waiting for the nodes to finish copying the inputs")
+        _ = try await settledStoredBytes(quietFor: .seconds(6))
+    }
+
+    /// Waits until the stored bytes stop changing. Nil if their count is unknown, or other clients keep changing it.
+    func settledStoredBytes(quietFor window: Duration) async throws -> UInt64? {
+        let deadline = clock.now() + min(window * 30, max(window, .seconds(60)))
+        var last = try await client.storedBytes()
+        while last != nil, clock.now() < deadline, !Task.isCancelled {
+            await clock.sleep(window)
+            let stored = try await client.storedBytes()
+            if stored == last { return stored }
+            last = stored
+        }
+        return nil
     }
 
     private func preparationText(_ workload: Workload, _ inventory: InputInventory) -> String {

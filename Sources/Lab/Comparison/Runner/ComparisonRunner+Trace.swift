@@ -4,74 +4,92 @@ internal import Primitives
 internal import Reports
 package import Workloads
 
-// A trace on one kind: the files that it needs are put in the primary region, then its clients do again
-// what they did, all at the same time, once for each repetition in a directory of its own.
+// A trace on one kind. Its input files are stored in the primary region, and then its clients replay their events concurrently. Each run
+// has a directory of its own, so that all start cold.
 extension ComparisonRunner {
+    private struct TraceRun {
+        /// The region of each client.
+        let regions: [RegionID]
+        let repetition: Int
+        let directory: String
+    }
+
     func replay(
         _ trace: Trace, as workload: Workload, kind: FilesystemKind, on filesystem: FilesystemID, from regions: [RegionID],
         into gathered: inout Gathered
     ) async throws {
         let stamp = SeededGenerator.mix(options.nonce &+ SeededGenerator.mix(workload.seed) &+ UInt64(kind.rawValue))
         let place = CellPlace(filesystem: filesystem, inputs: InputSet(), stamp: ContentStamp(stamp))
-        var homes: [RegionID] = []
-        for client in trace.clients.indices {
+        let placements = try placements(of: trace, everywhere: workload.replaysEverywhere, among: regions)
+        let runs = (0..<workload.repetitions).flatMap { repetition in
+            placements.enumerated().map { index, regions in
+                TraceRun(regions: regions, repetition: repetition, directory: "\(trace.name)/r\(repetition * placements.count + index)")
+            }
+        }
+        try await prepare(trace, in: runs.map(\.directory), workload, kind, place, stamp, into: &gathered)
+        let before = try await client.linkBytes()
+        var times: [RegionID: [Double]] = [:]  // looked up only
+        var late = 0
+        for (index, run) in runs.enumerated() {
+            try Task.checkCancellation()
+            progress("\(trace.name) \(kind.word): replay \(index + 1) of \(runs.count)")
+            // Another seed, or later runs would find their output stored already.
+            let (base, seed) = (TraceCursor.path(.root, run.directory), SeededGenerator.mix(stamp &+ UInt64(index)))
+            let cursors = run.regions.enumerated().map {
+                TraceCursor(trace, client: $0, base: base, kind: kind, region: $1, repetition: run.repetition, seed: seed)
+            }
+            for result in await cells.run(cursors.map { Cell($0, at: place) }, note: { _ in }) {
+                take(result, "\(trace.name) \(kind.word) client \(trace.clients[result.cursor.task.client].name)", into: &gathered)
+                guard let cursor = result.cursor as? TraceCursor else { continue }
+                late += cursor.late
+                if let time = cursor.runTime { times[cursor.task.region, default: []].append(time.inMilliseconds) }
+            }
+        }
+        if trace.clients.count == 1 {
+            gathered.runTimes[workload.name, default: []] += regions.compactMap { region in
+                Measurement.percentile(0.5, of: times[region] ?? []).map { .init(kind: kind.word, region: region.name, ms: $0) }
+            }
+        } else {
+            gathered.notes.append(
+                "\(trace.name), \(kind.noun): \(late) of \(trace.events.count * runs.count) events began more than 100 ms after their time."
+            )
+        }
+        let locks = trace.events.count { $0.verb == .lock || $0.verb == .lockShared }
+        if kind == .volume, locks > 0 {
+            gathered.notes.append(
+                "\(trace.name), volume: its \(locks) locks are left out. On a volume, a lock holds only within one mount. If several hosts "
+                    + "run this program on the same files, it needs a network file system, whichever is faster.")
+        }
+        gathered.traffic += traffic(workload, kind, "measure", from: before, to: try await client.linkBytes())
+    }
+
+    private func placements(of trace: Trace, everywhere: Bool, among regions: [RegionID]) throws -> [[RegionID]] {
+        guard !everywhere else { return regions.map { region in trace.clients.map { _ in region } } }
+        let homes = try trace.clients.indices.map { client in
             guard let region = trace.region(of: client, home: options.primary, others: Array(regions.dropFirst()), map: options.map) else {
                 throw ComparisonError(
                     "trace \(trace.name): region \(trace.clients[client].region) is not among \(Figure.joined(regions.map(\.name))); "
                         + "home, near and far fit every map")
             }
-            homes.append(region)
+            return region
         }
-        try await prepare(trace, workload, kind, place, stamp, into: &gathered)
-        let before = try await client.linkBytes()
-        for repetition in 0..<workload.repetitions {
-            try Task.checkCancellation()
-            let started = clock.now()
-            let cells = homes.enumerated().map { client, region in
-                Cell(
-                    TraceCursor(
-                        trace, client: client, base: Self.base(trace, repetition), kind: kind, region: region, repetition: repetition,
-                        seed: stamp), at: place)
-            }
-            let results = await self.cells.run(cells) { _ in }
-            var late = 0
-            for result in results {
-                take(result, "\(trace.name) \(kind.word) client \(trace.clients[result.cursor.task.client].name)", into: &gathered)
-                late += (result.cursor as? TraceCursor)?.late ?? 0
-            }
-            let took = (clock.now() - started).inMilliseconds
-            progress("\(trace.name) \(kind.word): repetition \(repetition + 1) of \(workload.repetitions), \(Figure.duration(took))")
-            let recorded = trace.events.last?.at.inMilliseconds ?? 0
-            gathered.notes.append(
-                "\(trace.name), \(kind.noun), repetition \(repetition + 1): replay took \(Figure.duration(took)), the recording "
-                    + "\(Figure.duration(recorded)); \(late) of \(trace.events.count) events began more than 100 ms after their time.")
-        }
-        let locks = trace.events.count { $0.verb == .lock || $0.verb == .lockShared }
-        if kind == .volume, locks > 0 {
-            gathered.notes.append(
-                "\(trace.name), volume: its \(locks) locks are left out. Volumes have no locks: if two clients change a file at the same "
-                    + "time, the last commit wins.")
-        }
-        gathered.traffic += traffic(workload, kind, "measure", from: before, to: try await client.linkBytes())
-    }
-
-    private static func base(_ trace: Trace, _ repetition: Int) -> FilePath {
-        TraceCursor.path(.root, "\(trace.name)/r\(repetition)")
+        return [homes]
     }
 
     private func prepare(
-        _ trace: Trace, _ workload: Workload, _ kind: FilesystemKind, _ place: CellPlace, _ seed: UInt64, into gathered: inout Gathered
+        _ trace: Trace, in directories: [String], _ workload: Workload, _ kind: FilesystemKind, _ place: CellPlace, _ seed: UInt64,
+        into gathered: inout Gathered
     ) async throws {
         let inputs = TraceInputs(trace)
         let files = inputs.files
         let size = files.reduce(0) { $0 + $1.size }
-        progress("\(trace.name) \(kind.word): preparing \(files.count) files, \(Figure.bytes(size)), for each repetition")
+        progress("\(trace.name) \(kind.word): preparing \(files.count) files, \(Figure.bytes(size)), for each replay")
         let before = try await client.linkBytes()
         let started = clock.now()
         var steps: [(operation: FileOperation, payload: Payload?)] = []
         let none = HandleID(0)
-        for repetition in 0..<workload.repetitions {
-            let base = Self.base(trace, repetition)
+        for (run, name) in directories.enumerated() {
+            let base = TraceCursor.path(.root, name)
             steps.append((.makeDirectory(path: base, mode: 0o755, parents: true), nil))
             for directory in inputs.directories {
                 steps.append((.makeDirectory(path: TraceCursor.path(base, directory), mode: 0o755, parents: true), nil))
@@ -82,7 +100,7 @@ extension ComparisonRunner {
                 var offset: UInt64 = 0
                 while offset < file.size {
                     let length = UInt32(min(file.size - offset, UInt64(Trace.bytesMax)))
-                    let payload = TraceCursor.payload("\(repetition)/\(file.path)", offset, length, seed: seed)
+                    let payload = TraceCursor.payload("\(run)/\(file.path)", offset, length, seed: seed)
                     steps.append((.write(handle: none, offset: offset), payload))
                     offset += UInt64(length)
                 }
@@ -97,16 +115,17 @@ extension ComparisonRunner {
         let seconds = (clock.now() - started).inMilliseconds / 1_000
         gathered.inputs[workload.name, default: []].append(
             ComparisonReport.InputSummary(
-                kind: kind.word, treeFiles: files.count * workload.repetitions, largeFiles: 0, bytes: size * UInt64(workload.repetitions),
+                kind: kind.word, treeFiles: files.count * directories.count, largeFiles: 0, bytes: size * UInt64(directories.count),
                 seconds: Figure.rounded(seconds, 3), origin: "generated, as large as the trace reads them"))
+        try await awaitBackgroundCopies(of: size * UInt64(directories.count), kind)
         gathered.traffic += traffic(workload, kind, "prepare", from: before, to: try await self.client.linkBytes())
     }
 }
 
 extension Workload {
     /// A trace as a workload: its mix is the trace's own, and none of the limits of others hold. Its clients are put where `moves`
-    /// says.
-    package init(replaying recorded: Trace, from path: String, moves: [Trace.Move] = []) {
+    /// says, or `everywhere` in turn.
+    package init(replaying recorded: Trace, from path: String, moves: [Trace.Move] = [], everywhere: Bool = false) {
         let trace = recorded.moved(moves)
         let elsewhere = moves.filter { $0.from != $0.to.name }.map(\.description)
         var mix: [Mix] = []
@@ -138,13 +157,16 @@ extension Workload {
             }
         }
         let last = trace.events.last?.at ?? .zero
+        let clients = trace.clients.count == 1 ? "one client" : "\(trace.clients.count) clients"
         self.init(
             name: trace.name, title: "A recorded trace, replayed",
             imitates:
-                "The trace in \(path): \(trace.events.count) operations of \(trace.clients.count) clients in "
-                + "\(Figure.duration(last.inMilliseconds)), each no earlier than at its time and after the one before it."
+                "The trace in \(path): \(trace.events.count) operations of \(clients) in \(Figure.duration(last.inMilliseconds)). "
+                + (trace.isPacedByThinkTime
+                    ? "Times are those of the whole program: they include its own computing time, and its threads run in parallel."
+                    : "Times are the sum of its operations.")
                 + (elsewhere.isEmpty ? "" : " Recorded in other regions: \(Figure.joined(elsewhere))."),
             seed: 109, limits: Limits(prepare: .seconds(10), cold: last, warm: .zero), mix: mix)
-        self.trace = trace
+        (self.trace, replaysEverywhere) = (trace, everywhere)
     }
 }

@@ -23,7 +23,7 @@ package struct ComparisonRunner: Sendable {
     ) {
         self.client = client
         self.clock = clock
-        self.cells = cells ?? LiveCells(client: client, clock: clock, recorder: options.recorder, mounts: options.mounts)
+        self.cells = cells ?? LiveCells(client: client, clock: clock, options: options)
         self.stage = stage
         self.options = options
         self.progress = progress
@@ -35,7 +35,7 @@ package struct ComparisonRunner: Sendable {
         progress: @escaping @Sendable (String) -> Void
     ) {
         let clock = MachineClock()
-        let cells = LiveCells(client: client, clock: clock, recorder: options.recorder, mounts: options.mounts)
+        let cells = LiveCells(client: client, clock: clock, options: options)
         self.init(
             client: client, clock: clock, cells: cells, stage: LiveFaultStage(cells: cells, clock: clock, injector: injector),
             options: options, progress: progress)
@@ -48,6 +48,7 @@ package struct ComparisonRunner: Sendable {
         var replication: [ReplicationRow] = []
         var dedup: [DedupRow] = []
         var inputs: [String: [ComparisonReport.InputSummary]] = [:]  // by workload; looked up only
+        var runTimes: [String: [ComparisonReport.RunTime]] = [:]  // by workload; looked up only
         var notes: [String] = []
         /// Causes of failures that were told.
         var failures: [String] = []

@@ -140,6 +140,12 @@ struct FaultPhase: Sendable {
     private func record(_ plan: FaultPlan, _ marks: FaultMarks, _ results: [CellResult]) -> FaultsSection.Record {
         func seconds(_ instant: Instant) -> Double { Figure.rounded((instant - marks.began).inMilliseconds / 1_000, 3) }
         let probes = results.compactMap { $0.cursor as? FaultProbe }
+        func longestStall(_ probe: FaultProbe) -> Double? {
+            // A client that never recovered stalled until the end of its last outage.
+            let moments = [marks.began] + probe.successes + probe.outages.suffix(probe.gaveUp == nil ? 0 : 1).map(\.to)
+            let gaps = zip(moments, moments.dropFirst()).filter { $1 > marks.broken }.map { ($1 - $0).inMilliseconds }
+            return gaps.max().map { Figure.rounded($0, 1) }
+        }
         let clients = probes.map { probe in
             FaultsSection.Client(
                 kind: probe.task.kind.word, region: probe.task.region.name, operation: probe.plan.job.rawValue, attempts: probe.attempts,
@@ -147,7 +153,7 @@ struct FaultPhase: Sendable {
                 succeededMeanwhile: probe.successes.count { marks.broken <= $0 && $0 < marks.mending },
                 acknowledged: probe.acknowledged.count,
                 outages: probe.outages.map { .init(fromS: seconds($0.from), toS: seconds($0.to), cause: $0.cause.description) },
-                hasEnded: probe.gaveUp == nil)
+                hasEnded: probe.gaveUp == nil, longestStallMs: longestStall(probe))
         }
         let last = probes.flatMap { probe in probe.successes.suffix(1) + probe.outages.suffix(1).map(\.to) }.max() ?? marks.mended
         return FaultsSection.Record(

@@ -59,16 +59,7 @@ struct ReplicationProbe {
         }
     }
 
-    /// Waits until no more copies are being made. Nil if the count is unknown, or other clients keep changing it.
     private func settledStoredBytes() async throws -> UInt64? {
-        let window = max(.milliseconds(100), (options.map.links.map(\.roundTrip).max() ?? .zero) * 2)
-        var last = try await runner.client.storedBytes()
-        for _ in 0..<30 where last != nil {
-            await runner.clock.sleep(window)
-            let stored = try await runner.client.storedBytes()
-            if stored == last { return stored }
-            last = stored
-        }
-        return nil
+        try await runner.settledStoredBytes(quietFor: max(.milliseconds(100), (options.map.links.map(\.roundTrip).max() ?? .zero) * 2))
     }
 }

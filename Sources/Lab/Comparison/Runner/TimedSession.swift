@@ -6,8 +6,23 @@ package import Workloads
 
 /// Performs a client's operations one at a time, and measures each.
 package protocol TimedSession: Sendable {
-    func perform(_ operation: FileOperation, payload: ByteBuffer?) async -> (reply: Result<FileReply, FileFailure>, took: Duration)
+    typealias Timed = (reply: Result<FileReply, FileFailure>, took: Duration)
+
+    /// Whether a read's reply has the bytes, or only their count.
+    var returnsContent: Bool { get }
+
+    func perform(_ operation: FileOperation, payload: ByteBuffer?) async -> Timed
+    /// For a session that expires its caches by `ClientCursor.programTime`.
+    func perform(_ operation: FileOperation, payload: ByteBuffer?, programTime: Instant?) async -> Timed
     func close() async
+}
+
+extension TimedSession {
+    package var returnsContent: Bool { true }
+
+    package func perform(_ operation: FileOperation, payload: ByteBuffer?, programTime: Instant?) async -> Timed {
+        await perform(operation, payload: payload)
+    }
 }
 
 /// Makes real mounts, on which operations are system calls.

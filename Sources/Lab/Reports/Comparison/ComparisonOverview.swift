@@ -119,6 +119,15 @@ struct ComparisonOverview {
 
     /// Phrases by which a note reports a run or an input that is incomplete, the most serious first.
     private static let incomplete = [
-        "interrupted", "ended early", "sweep ended", "was not simulated", "cut short", "time was up", "cut to", "too few samples",
+        "links were changed", "interrupted", "ended early", "sweep ended", "was not simulated", "cut short", "time was up", "cut to",
+        "At the sweep’s point", "too few samples",
     ]
+}
+
+extension ComparisonReport {
+    /// Reasons to distrust the results, except for small samples, which are the same at every point of a sweep.
+    package var seriousWarnings: [String] { ComparisonOverview(report: self).warnings.filter { !$0.contains("too few samples") } }
+
+    /// The lines of the command that repeats the run. They are not wrapped, so that they can be pasted into a shell.
+    var commandLines: [String] { command.split(separator: "\n", omittingEmptySubsequences: false).map { PlainText.line(String($0)) } }
 }

@@ -2,8 +2,8 @@ extension ComparisonReport {
     /// The first line of every form of the report: measured or simulated, with which NFS client, and which point of a sweep
     /// the other sections describe. The text is not escaped.
     package var provenance: String {
-        guard let sweep, let first = sweep.points.first else { return origin }
-        return "\(origin) Except for the sweep, results are for \(sweep.parameter)=\(first.label)."
+        guard let setting = sweep?.firstSetting else { return origin }
+        return "\(origin) Except for the sweep, results are for \(setting)."
     }
 
     private var origin: String {
@@ -12,7 +12,8 @@ extension ComparisonReport {
         let world =
             prediction != nil ? "Measured and simulated" : isMeasured || program != nil ? "Measured on a running cluster" : "Simulated"
         if client ?? .modelledNFS != .modelledNFS, !results.isEmpty {
-            let trace = workloads.contains { $0.replayed == true } ? "; the trace with a modelled NFS client" : ""
+            let trace = client == .mount && workloads.contains { $0.replayed == true } ? "; the trace on a modelled one" : ""
+            if client == .modelledMount, program != nil { return "\(world): your command on real FUSE mounts, the rest on modelled ones." }
             return "\(world), on \(client == .mount ? "real" : "modelled") FUSE mounts\(trace)."
         }
         guard program != nil else { return "\(world), with a modelled NFS client." }

@@ -35,6 +35,8 @@ package struct ComparisonReport: Codable, Sendable, Equatable {
     package var sweep: Sweep?
     /// Where to put a volume; null where nobody asked.
     package var advice: Advice?
+    /// The monthly bill of `--writes`. A report that has one has no other results.
+    package var bill: Bill?
     /// The user's own command on real mounts; null if none was given.
     package var program: ProgramRuns?
     /// The client of the workloads, or of the command if there are none.
@@ -149,6 +151,8 @@ package struct ComparisonReport: Codable, Sendable, Equatable {
         package var replayed: Bool?
         /// Clients in each region; null for one.
         package var clients: Int?
+        /// For a trace of one client: how long its program would run.
+        package var runTimes: [RunTime]?
         package init(name: String, title: String, imitates: String, repetitions: Int, mix: [MixLine], inputs: [InputSummary]) {
             self.name = name
             self.title = title
@@ -173,6 +177,14 @@ package struct ComparisonReport: Codable, Sendable, Equatable {
                 self.volume = volume
             }
         }
+    }
+
+    /// The median run time of a replayed program, until its changes are durable.
+    package struct RunTime: Codable, Sendable, Equatable {
+        package var kind: String
+        package var region: String
+        package var ms: Double
+        package init(kind: String, region: String, ms: Double) { (self.kind, self.region, self.ms) = (kind, region, Figure.rounded(ms, 3)) }
     }
 
     /// What was put before the measurements of one kind.

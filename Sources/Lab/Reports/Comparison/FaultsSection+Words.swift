@@ -16,7 +16,7 @@ extension FaultsSection.Record {
         let parts = ["read", "write"].compactMap { operation -> String? in
             let own = clients.filter { $0.kind == kind && $0.operation == operation }
             guard !own.isEmpty else { return nil }
-            return "\(operation)s \(spans(own))"
+            return "\(operation)s \(spans(own))\(own.stallSuffix)"
         }
         return parts.isEmpty ? "\(name): not tested" : "\(name): \(parts.joined(separator: "; "))"
     }
@@ -111,7 +111,8 @@ extension FaultsSection {
         }
         func words(_ kind: String) -> String {
             let (read, write) = (downtime(kind, "read"), downtime(kind, "write"))
-            return read == write ? "reads and writes \(read)" : "reads \(read) and writes \(write)"
+            let clients = lost.clients.filter { $0.kind == kind && $0.region != lost.region }
+            return (read == write ? "reads and writes \(read)" : "reads \(read) and writes \(write)") + clients.stallSuffix
         }
         let held = Figure.duration((lost.mendingS - lost.brokenS) * 1_000)
         return
@@ -141,6 +142,14 @@ extension FaultsSection {
                 }
             }
             table.add(cells)
+            let stalls = ["nfs", "volume"].flatMap { kind in ["read", "write"].map { record.client(kind, region, $0) } }
+            guard stalls.contains(where: { $0?.longestStallMs != nil }) else { continue }
+            table.add(
+                ["\(region): longest stall"]
+                    + stalls.map { client in
+                        let guess = isPredicted ? "\(Figure.duration(client.flatMap { predicted(record, $0) }?.longestStallMs)) : " : ""
+                        return guess + Figure.duration(client?.longestStallMs)
+                    })
         }
         return table
     }
@@ -152,14 +161,16 @@ extension FaultsSection {
         return
             "\(made), a reader and a writer of small files run in every region on both kinds, one operation every 100 ms. Calls time "
             + "out after 2 s or eight of the map’s longest round trips. Downtime runs from the start of the first failed operation to the "
-            + "end of the next successful one\(both ? " (simulated : measured)" : ""). Clients in a lost region have no node to connect to."
+            + "end of the next successful one\(both ? " (simulated : measured)" : ""). A stall is the time between two successes, "
+            + "even if nothing failed. Clients in a lost region have no node to connect to."
     }
 }
 
 extension TerminalReport {
     func faults() -> String {
         guard let faults = report.faults, !(faults.records.isEmpty && faults.leftOut == nil) else { return "" }
-        var out = "Under faults: downtime of small reads and writes\(report.prediction == nil ? "" : " (simulated : measured)")\n"
+        var out =
+            "Under faults: downtime and longest stall of small reads and writes\(report.prediction == nil ? "" : " (simulated : measured)")\n"
         let regions = report.regionsByDistance.map(\.id)
         for record in faults.mainRecords {
             out += wrap(record.title, indent: 2) + faults.table(record, regions).text(indent: 4)

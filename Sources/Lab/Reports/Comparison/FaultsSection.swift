@@ -33,9 +33,12 @@ package struct FaultsSection: Codable, Sendable, Equatable {
         package var outages: [Outage]
         /// False where it did not succeed again within a minute.
         package var hasEnded: Bool
+        /// The longest time between two successes, from the start of the fault on. Unlike downtime, it includes slow operations
+        /// that did not fail.
+        package var longestStallMs: Double?
         package init(
             kind: String, region: String, operation: String, attempts: Int, succeeded: Int, succeededMeanwhile: Int, acknowledged: Int,
-            outages: [Outage], hasEnded: Bool
+            outages: [Outage], hasEnded: Bool, longestStallMs: Double? = nil
         ) {
             self.kind = kind
             self.region = region
@@ -46,6 +49,7 @@ package struct FaultsSection: Codable, Sendable, Equatable {
             self.acknowledged = acknowledged
             self.outages = outages
             self.hasEnded = hasEnded
+            self.longestStallMs = longestStallMs
             let spans = outages.map { ($0.toS - $0.fromS) * 1_000 }
             unavailableMs = Figure.rounded(spans.reduce(0, +), 1)
             longestMs = Figure.rounded(spans.max() ?? 0, 1)
@@ -128,6 +132,14 @@ package struct FaultsSection: Codable, Sendable, Equatable {
         return records.first { $0.world == "simulated" && $0.fault == record.fault && $0.region == record.region }?
             .client(client.kind, client.region, client.operation)
     }
+}
+
+extension [FaultsSection.Client] {
+    /// The worst client's longest stall, with its unit; nil if none was recorded.
+    var longestStall: String? { compactMap(\.longestStallMs).max().map { Figure.duration($0) } }
+
+    /// ` (longest stall 1.90 s)`, to follow a statement about downtime.
+    var stallSuffix: String { longestStall.map { " (longest stall \($0))" } ?? "" }
 }
 
 extension FaultsSection.Client {

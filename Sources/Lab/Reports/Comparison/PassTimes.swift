@@ -3,7 +3,7 @@ internal import Workloads
 /// The time that each kind takes for the same work: one pass of a workload in one region.
 ///
 /// Operations count if both kinds completed them. The volume also pays for its commits and reloads, whether or not the mix names
-/// them. Locks count for neither, because only NFS has them.
+/// them. Locks count for neither, because only NFS has them. A trace of one client has its program's run time instead.
 struct PassTimes {
     private(set) var nfsMs = 0.0
     private(set) var volumeMs = 0.0
@@ -15,6 +15,13 @@ struct PassTimes {
         let isTrace = workload.replayed == true
         // A trace has one pass, which includes its repeated (warm) accesses.
         guard !isTrace || cache == "cold" else { return nil }
+        if let times = workload.runTimes?.filter({ $0.region == region }) {
+            guard let nfs = times.first(where: { $0.kind == "nfs" }), let volume = times.first(where: { $0.kind == "volume" }) else {
+                return nil
+            }
+            (nfsMs, volumeMs) = (nfs.ms, volume.ms)
+            return
+        }
         let rows = report.mainRows.filter { $0.workload == workload.name && $0.region == region && (isTrace || $0.cache == cache) }
         let passes = Double(max(1, workload.repetitions * (workload.clients ?? 1)))
         /// The time of `samples` operations like those of `row`, for one pass. A trace's operations differ too much for a median.

@@ -25,7 +25,7 @@ extension ResultRow {
 }
 
 extension ComparisonReport.WorkloadSummary {
-    package init(_ workload: Workload, inputs: [ComparisonReport.InputSummary]) {
+    package init(_ workload: Workload, inputs: [ComparisonReport.InputSummary], runTimes: [ComparisonReport.RunTime]? = nil) {
         self.init(
             name: workload.name, title: workload.title, imitates: workload.imitates, repetitions: workload.repetitions,
             mix: workload.mix.map {
@@ -33,18 +33,21 @@ extension ComparisonReport.WorkloadSummary {
                     operation: $0.operation.rawValue, cold: $0.cold, warm: $0.warm, nfs: $0.operation.meaning(on: .nfs),
                     volume: $0.operation.meaning(on: .volume))
             }, inputs: inputs)
+        self.runTimes = runTimes
         if workload.trace != nil { replayed = true }
         if workload.clients > 1 { clients = workload.clients }
     }
 }
 
 extension ComparisonReport.MapSummary {
-    /// `measured`: the cluster's own medians of a pair, in milliseconds.
-    package init(_ map: RegionMap, primary: RegionID, shaping: String, measured: (RegionID, RegionID) -> Double?) {
+    /// `measured`: the cluster's own medians of a pair, in milliseconds. They follow a change of the links slowly, so a map that `isExact`
+    /// labels the regions.
+    package init(_ map: RegionMap, primary: RegionID, shaping: String, isExact: Bool = false, measured: (RegionID, RegionID) -> Double?) {
         self.init(
             name: map.name, title: map.title, source: map.source, date: map.date, shaping: shaping, primary: primary.name,
             regions: map.regions.map { region in
-                let rtt = region.id == primary ? 0 : measured(region.id, primary) ?? map.roundTrip(region.id, primary)?.inMilliseconds ?? 0
+                let sampled = isExact ? nil : measured(region.id, primary)
+                let rtt = region.id == primary ? 0 : sampled ?? map.roundTrip(region.id, primary)?.inMilliseconds ?? 0
                 return Region(
                     id: region.id.name, title: region.title, latitude: region.latitude, longitude: region.longitude,
                     rttMs: Figure.rounded(rtt, 3))

@@ -181,7 +181,7 @@ extension Verdict {
         guard !writers.isEmpty, writers.allSatisfy({ $0.succeededMeanwhile > 0 }) else { return contract }
         let after = writers.flatMap(\.outages).map { ($0.toS - lost.brokenS) * 1_000 }.max()
         return "\(lost.world == "live" ? "measured" : "simulated"): commits from other regions "
-            + (after.map { "resumed after \(Figure.duration($0))" } ?? "had no downtime")
+            + (after.map { "resumed after \(Figure.duration($0))" } ?? "had no downtime") + writers.stallSuffix
     }
 
     static func chooseVolume(_ report: ComparisonReport, _ verdict: Verdict) -> [String] {

@@ -27,7 +27,7 @@ struct AvailabilityChart {
         return ms > 0 ? "down for \(Figure.duration(ms))" : "no failed requests"
     }
 
-    private func own(_ kind: String, _ operation: String?) -> [FaultsSection.Client] {
+    func own(_ kind: String, _ operation: String? = nil) -> [FaultsSection.Client] {
         clients.filter { $0.kind == kind && (operation == nil || $0.operation == operation) }
     }
 
@@ -51,11 +51,13 @@ struct AvailabilityChart {
         for (index, lane) in lanes.enumerated() {
             let top = 22 + 68 * Double(index)
             let text = "\(lane.kind == "nfs" ? "NFS" : "Volume") \(lane.operation)s: \(outcome(lane.kind, lane.operation))"
-            summary.append(text)
-            out += SVG.label(text, 0, top + 17, className: "ink-\(lane.kind)")
+            let clients = own(lane.kind, lane.operation)
+            summary.append(text + clients.stallSuffix)
+            out += SVG.label(text, 0, top + 14, className: "ink-\(lane.kind)")
+            if let stall = clients.longestStall { out += SVG.label("longest stall \(stall)", 0, top + 28, className: "soft") }
             out +=
-                "<svg y=\"\(SVG.number(top + 24))\" width=\"100%\" height=\"36\" viewBox=\"0 0 1000 100\" preserveAspectRatio=\"none\">"
-                + "<polygon class=\"fill-\(lane.kind)\" points=\"\(steps(own(lane.kind, lane.operation)))\"/></svg>"
+                "<svg y=\"\(SVG.number(top + 33))\" width=\"100%\" height=\"27\" viewBox=\"0 0 1000 100\" preserveAspectRatio=\"none\">"
+                + "<polygon class=\"fill-\(lane.kind)\" points=\"\(steps(clients))\"/></svg>"
             let base = SVG.number(top + 60)
             out += "<line class=\"line-\(lane.kind)\" x1=\"0\" x2=\"100%\" y1=\"\(base)\" y2=\"\(base)\"/>"
         }

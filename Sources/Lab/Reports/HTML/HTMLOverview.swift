@@ -2,8 +2,6 @@ internal import Workloads
 
 /// The first screen of `report.html`: a short answer, and the pictures that support it.
 struct HTMLOverview {
-    static let question = "Why was single-region NFS superseded?"
-
     let report: ComparisonReport
     init(_ report: ComparisonReport) { self.report = report }
 
@@ -26,11 +24,12 @@ struct HTMLOverview {
     }
 
     var key: String {
-        """
-        <p class="key"><span><i class="swatch nfs"></i><b>NFS</b>: stored in \(escape(report.map.primary)) only</span>
-        <span><i class="swatch volume"></i><b>Volume</b>: replicated across regions</span></p>
+        let placement = hasRemoteRegions ? "replicated across regions" : "also in that region, the only one"
+        return """
+            <p class="key"><span><i class="swatch nfs"></i><b>NFS</b>: stored in \(escape(report.map.primary)) only</span>
+            <span><i class="swatch volume"></i><b>Volume</b>: \(placement)</span></p>
 
-        """
+            """
     }
 
     private func escape(_ text: String) -> String { HTMLReport.escape(text) }
@@ -39,34 +38,36 @@ struct HTMLOverview {
         report.verdict.passes.filter { $0.cache == "cold" && ($0.region == report.map.primary) == inPrimary }
     }
 
-    /// The charted operations in which a kind is faster, in the primary region or in some other region.
-    private func chartedWins(of kind: Verdict.Pass.Faster, inPrimary: Bool) -> [String] {
-        var titles: [String] = []
-        for chart in [RegionChart(report, .latency), RegionChart(report, .throughput)].compactMap({ $0 }) {
-            for column in chart.columns where !titles.contains(column.title) {
-                let wins = column.pairs.filter { ($0.region == report.map.primary) == inPrimary }.contains { pair in
-                    let (low, high) = (kind == .nfs) == (chart.measure == .latency) ? (pair.nfs, pair.volume) : (pair.volume, pair.nfs)
-                    return low * Verdict.evenFactor <= high
-                }
-                if wins { titles.append(column.title) }
-            }
+    private var hasRemoteRegions: Bool { report.map.regions.count > 1 }
+
+    /// The kind that won more than half of the passes.
+    private func winner(inPrimary: Bool) -> Verdict.Pass.Faster? {
+        let all = passes(inPrimary: inPrimary)
+        return [.nfs, .volume].first { kind in all.count { $0.faster == kind } * 2 > all.count }
+    }
+
+    /// Asks why NFS was superseded only if the remote clients' results answer that.
+    var heading: String {
+        let isLocal = passes(inPrimary: false).isEmpty
+        let place = "\(isLocal ? "in" : "outside") \(report.map.primary)"
+        return switch winner(inPrimary: isLocal) {
+        case .volume: isLocal ? "The volume was faster \(place)" : "Why was single-region NFS superseded?"
+        case .nfs: "NFS was faster \(place)"
+        default: report.verdict.passes.isEmpty ? "NFS or volume?" : "Neither kind was faster overall \(place)"
         }
-        return titles.map { $0.prefix(1).lowercased() + $0.dropFirst() }
     }
 
     /// Gives a reason only if this run shows it.
     private var thesis: String {
         let remote = passes(inPrimary: false)
-        let isSlower = remote.count { $0.faster == .volume } * 2 > remote.count
         let isLessAvailable = AvailabilityChart(report).map { $0.downtimeMs("nfs") > max($0.faultMs / 2, 2 * $0.downtimeMs("volume")) }
-        let slow =
-            chartedWins(of: .nfs, inPrimary: false).isEmpty
-            ? "NFS is slow outside its region" : "NFS is slower at most work outside its region"
-        return switch (isSlower, isLessAvailable ?? false) {
-        case (true, true): "\(slow), and it goes down with that region."
-        case (true, false): "\(slow)."
-        case (false, true): "NFS goes down with its region."
-        case (false, false):
+        let slow = "NFS is slower \(remote.allSatisfy { $0.faster == .volume } ? "" : "in most cases ")outside its region"
+        return switch (winner(inPrimary: false), isLessAvailable ?? false) {
+        case (.volume, true): "\(slow), and it goes down with that region."
+        case (.volume, false): "\(slow)."
+        case (.nfs, true): "The volume’s advantage here is availability: NFS goes down with its region."
+        case (_, true): "NFS goes down with its region."
+        case (_, false):
             remote.isEmpty ? "This run has no workload results from other regions." : "This run shows no overall advantage for the volume."
         }
     }
@@ -79,24 +80,27 @@ struct HTMLOverview {
         if let chart = AvailabilityChart(report) {
             let parts = [("nfs", "NFS"), ("volume", "the volume")].map { kind, name in
                 let outcome = chart.outcome(kind)
-                if outcome == "no failed requests" { return "\(name) kept serving" }
-                return outcome.hasPrefix("down") ? "\(name) was \(outcome)" : "\(name) \(outcome)"
+                let verb = outcome == "no failed requests" ? "kept serving" : outcome.hasPrefix("down") ? "was \(outcome)" : outcome
+                return "\(name) \(verb)\(chart.own(kind).stallSuffix)"
             }
-            out.append("When \(primary) failed, \(parts[0]) and \(parts[1]) (for clients in other regions).")
+            out.append("When \(primary) failed, \(parts[0]) and \(parts[1]), for clients in other regions.")
         }
         return out
     }
 
-    /// Passes are whole workloads, and the charts show single operations. This names the bars that point the other way.
+    /// Names the cases of the kind that won fewer of them: by workload, or by region if there is one workload.
     private func exceptions(inPrimary: Bool) -> String {
         let passes = passes(inPrimary: inPrimary)
-        return [(Verdict.Pass.Faster.nfs, Verdict.Pass.Faster.volume), (.volume, .nfs)].map { kind, other in
-            let wins = chartedWins(of: kind, inPrimary: inPrimary)
-            guard !wins.isEmpty, passes.count(where: { $0.faster == kind }) <= passes.count(where: { $0.faster == other }) else {
-                return ""
-            }
-            return "; \(Verdict.name(kind)) led in \(Figure.joined(wins.map { "“\($0)”" }))"
-        }.joined()
+        let (nfs, volume) = (passes.filter { $0.faster == .nfs }, passes.filter { $0.faster == .volume })
+        let fewer = nfs.count < volume.count ? nfs : volume
+        guard nfs.count != volume.count, let kind = fewer.first?.faster else { return "" }
+        var names: [String] = []
+        for pass in fewer {
+            let isEverywhere = passes.allSatisfy { $0.workload != pass.workload || $0.faster == kind }
+            let name = report.workloads.count == 1 ? pass.region : isEverywhere ? pass.workload : "\(pass.workload) from \(pass.region)"
+            if !names.contains(name) { names.append(name) }
+        }
+        return "; \(Verdict.name(kind)) was faster in \(names.count > 4 ? "\(fewer.count)" : Figure.joined(names))"
     }
 
     /// The kind that won more passes, with the range of its wins.
@@ -137,7 +141,7 @@ extension HTMLOverview {
             note += first.operation == .readLatest ? " Volume reads include the reload." : " Volume reads use a snapshot."
         }
         let workloads = report.workloads.map(\.name).filter { name in chart.columns.contains { $0.workload == name } }
-        note += " \(workloads.count == 1 ? "Workload" : "Workloads"): \(workloads.joined(separator: ", "))."
+        note += " Single operations of \(Figure.joined(workloads)), not whole passes."
         return figure(
             id, title, nfs: measure.text(far.nfs), volume: measure.text(far.volume), subject: "\(first.title) from \(far.region)",
             svg: chart.svg(), note: note)
@@ -160,10 +164,11 @@ extension HTMLOverview {
         }
         return figure(
             "replication", "Cost of new data", nfs: Figure.duration(nfsMs), volume: Figure.duration(volumeMs),
-            subject: "Until all regions have read it",
+            subject: hasRemoteRegions ? "Until all regions have read it" : "Until a client has read it",
             svg: bars.svg(pitch: min(72, max(48, 314 / Double(bars.rows.count)))),
             note: "One incompressible file of \(Figure.bytes(nfs.fileBytes)), written in \(report.map.primary) and read by one "
-                + "client in each region. NFS sends it to each remote client, and the volume once to each region.")
+                + (hasRemoteRegions
+                    ? "client in each region. NFS sends it to each remote client, and the volume once to each region." : "client there."))
     }
 
     private func availability() -> Picture {
@@ -177,11 +182,13 @@ extension HTMLOverview {
             return .missing("No availability chart: \(reason).")
         }
         func downtime(_ kind: String) -> String { chart.downtimeMs(kind) > 0 ? Figure.duration(chart.downtimeMs(kind)) : "0 s" }
+        let stalls = ["nfs", "volume"].compactMap { chart.own($0).longestStall }
         return figure(
             "availability", title, nfs: downtime("nfs"), volume: downtime("volume"),
-            subject: "Downtime in a \(Figure.duration(chart.faultMs)) region failure", svg: chart.svg(),
+            subject: "Downtime in a \(Figure.duration(chart.faultMs)) region failure"
+                + (stalls.count == 2 ? "; longest stall \(stalls[0]) vs \(stalls[1])" : ""), svg: chart.svg(),
             note: "Height is the share of clients outside \(chart.record.region) being served. Downtime is the worst client’s. "
-                + "A slow request that succeeds is not downtime.")
+                + "A stall is the time between two successes, even if no request failed.")
     }
 
     private func figure(_ id: String, _ title: String, nfs: String, volume: String, subject: String, svg: String, note: String) -> Picture {

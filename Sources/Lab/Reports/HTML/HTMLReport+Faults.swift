@@ -2,7 +2,7 @@
 extension HTMLReport {
     func faults() -> String {
         guard let faults = report.faults, !(faults.records.isEmpty && faults.leftOut == nil) else { return "" }
-        var out = "<section id=\"faults\"><h2>Downtime by client</h2>\n"
+        var out = "<section id=\"faults\"><h2>Downtime and stalls by client</h2>\n"
         if !faults.records.isEmpty { out += "<p>\(escape(faults.explanation(faults.mainRecords.first)))</p>\n" }
         out += "<ul class=\"numbers\">\(faults.sentences.map { "<li>\(escape($0))</li>\n" }.joined())</ul>\n"
         let regions = report.regionsByDistance.map(\.id)
@@ -33,10 +33,11 @@ extension HTMLReport {
                     let first = isFirst ? " first" : ""
                     let name = isFirst ? "<div class=\"op\">\(escape(region))</div>" : "<div class=\"wide-only\"></div>"
                     isFirst = false
+                    let stall = [client].longestStall.map { "<small>longest stall \($0)</small>" } ?? ""
                     out += """
                         \(name)<div class="where\(first)">\(kind == "nfs" ? "NFS" : "volume") \(operation)s</div>\
                         <div class="track wide-only\(first)">\(track(record, client))</div>\
-                        <div class="read\(first)"><span class="\(kind)">\(escape(FaultsSection.cell(client)))</span></div>\
+                        <div class="read\(first)"><span class="\(kind)">\(escape(FaultsSection.cell(client)))</span>\(stall)</div>\
                         <div class="track narrow-only">\(track(record, client))</div>
 
                         """

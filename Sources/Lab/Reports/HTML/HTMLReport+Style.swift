@@ -120,6 +120,7 @@ extension HTMLReport {
           .trips th small { display: block; margin: 1px 0 0; }
           .passes td, .passes th { padding: 8px 8px; } .figure { font-size: 25px; }
         }
+        \(SweepChart.style)
         @media print { details { display: block; } section { break-inside: avoid-page; } }
         """
 

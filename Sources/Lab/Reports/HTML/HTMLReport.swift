@@ -19,6 +19,7 @@ package struct HTMLReport: Sendable {
             <main class="report">
 
             """
+        if let bill = report.bill { return out + page(bill) + footer() + "</main>\n</body>\n</html>\n" }
         out += opening() + whenNFS() + (report.workloads.isEmpty ? "" : program()) + matrix()
         let charts = report.workloads.map(chart).joined()
         let operations = charts.isEmpty ? "" : "<section id=\"operations\"><h2>Latency by operation</h2>\n\(legend())\(charts)</section>\n"
@@ -28,7 +29,7 @@ package struct HTMLReport: Sendable {
             "Method", "durability, inputs, region map and model checks", fairness() + mapSection() + checks() + prediction() + costs())
         out += fold("Operations", "latency of each operation, and break-even points", operations + crossover())
         if !isCommandOnly {
-            out += fold("Faults", "downtime of each client", faults())
+            out += fold("Faults", "downtime and longest stall of each client", faults())
             out += fold("Traffic", "bytes between regions, and their cost", traffic())
             out += fold("Tables", "percentiles, samples and errors", everything())
         }
@@ -67,15 +68,16 @@ extension HTMLReport {
     private func opening() -> String {
         let requested = advice() + sweep() + (report.workloads.isEmpty ? program() : "")
         let overview = HTMLOverview(report).html()
+        let heading = escape(report.sweep?.firstSetting.map { "Results for \($0)" } ?? HTMLOverview(report).heading)
         let header = """
             <header><p class="masthead"><span id="provenance">\(escape(report.provenance))</span>
             <span><b>atoll compare</b> · \(escape(String(report.created.prefix(10))))</span></p>
-            <h1>\(requested.isEmpty ? HTMLOverview.question : "NFS or volume?")</h1></header>
+            <h1>\(requested.isEmpty ? heading : "NFS or volume?")</h1></header>
 
             """
         guard !requested.isEmpty else { return header + overview }
         guard !isCommandOnly else { return header + requested }
-        return header + requested + "<section id=\"overview\"><h2>\(HTMLOverview.question)</h2>\n\(overview)</section>\n"
+        return header + requested + "<section id=\"overview\"><h2>\(heading)</h2>\n\(overview)</section>\n"
     }
 
     private func items(_ texts: [String]) -> String {
@@ -84,7 +86,7 @@ extension HTMLReport {
 
     private func whenNFS() -> String {
         """
-        <section id="when-nfs"><h2>When NFS is still the right choice</h2>
+        <section id="when-nfs"><h2>When NFS is the right choice</h2>
         <ul class="reasons">
         \(items(report.verdict.chooseNfs))</ul></section>
 
@@ -120,10 +122,11 @@ extension HTMLReport {
             let distance = region.id == report.map.primary ? "primary" : "\(Figure.milliseconds(region.rttMs)) ms RTT"
             return "<th scope=\"col\">\(escape(region.id))<small>\(distance)</small></th>"
         }
+        let replay = report.workloads.contains { $0.replayed == true } ? " A trace’s pass is one replay, with its repeated accesses." : ""
         return """
             <section id="matrix"><h2>Which is faster, by workload and region</h2>
             <p>Time for one cold pass of each workload (NFS : volume). The volume’s time includes its commits and reloads. Locks, \
-            which only NFS offers, are excluded.</p>
+            which only NFS offers, are excluded.\(replay)</p>
             <div class="scroll"><table class="passes"><thead><tr><th></th>\(heads.joined())</tr></thead><tbody>
             \(rows)</tbody></table></div></section>
 

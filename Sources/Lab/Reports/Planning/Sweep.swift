@@ -36,17 +36,31 @@ package struct Sweep: Codable, Sendable, Equatable {
         package var faster: String
     }
 
-    /// `home`, `regions`, `rtt` or `file-size`.
+    package enum Unit: String, Codable, Sendable {
+        case factor, bytes
+        case milliseconds = "ms"
+        case megabitsPerSecond = "mbit_per_s"
+    }
+
+    package static let readsPerWrite = "reads-per-write"
+
+    /// `home`, `regions`, `rtt`, `bandwidth`, `file-size` or `reads-per-write`.
     package var parameter: String
     /// What a point's value means, in words.
     package var meaning: String
+    /// The unit of the points' values; null for counts and regions.
+    package var unit: Unit?
     package var points: [Point]
+    /// Means over regions, which only `report.json` has.
     package var curves: [Curve]
     package var flips: [Flip]
+    /// By workload, then by distance from the primary region.
+    package var regionCurves: [RegionCurve]?
 
-    package init(parameter: String, meaning: String, points: [Point], reports: [ComparisonReport]) {
+    package init(parameter: String, meaning: String, unit: Unit? = nil, points: [Point], reports: [ComparisonReport]) {
         self.parameter = parameter
         self.meaning = meaning
+        self.unit = unit
         self.points = Array(points.prefix(reports.count))
         var names: [String] = []
         for name in reports.flatMap({ $0.workloads.map(\.name) }) where !names.contains(name) { names.append(name) }
@@ -59,6 +73,7 @@ package struct Sweep: Codable, Sendable, Equatable {
         }
         flips = []
         flips = curves.flatMap(flips)
+        regionCurves = names.flatMap { regionCurves(of: $0, in: reports) }
     }
 
     private func flips(_ curve: Curve) -> [Flip] {
@@ -75,27 +90,6 @@ package struct Sweep: Codable, Sendable, Equatable {
                     faster: b > 0 || a < 0 ? "volume" : "nfs"))
         }
         return out
-    }
-
-    private func words(_ value: Double) -> String {
-        parameter == "file-size" ? Figure.bytes(UInt64(max(0, min(value, 1e15)))) : "\(Figure.rounded(value, value < 10 ? 2 : 0))"
-    }
-
-    /// One sentence for each workload.
-    package var sentences: [String] {
-        curves.map { curve in
-            let found = flips.filter { $0.workload == curve.workload }
-            guard found.isEmpty else {
-                let parts = found.map { flip in
-                    "the \(flip.faster == "nfs" ? "network file system" : "volume") becomes faster between \(flip.after) and "
-                        + flip.before + (flip.at.map { " (at about \(words($0)))" } ?? "")
-                }
-                return "\(curve.workload): \(parts.joined(separator: "; "))."
-            }
-            let ratios = points.indices.compactMap(curve.ratio)
-            guard let first = ratios.first else { return "\(curve.workload): not measured on both kinds." }
-            return "\(curve.workload): the \(first > 0 ? "volume" : "network file system") is faster at every point."
-        }
     }
 }
 

@@ -28,7 +28,7 @@ extension ComparisonReport {
             ? " It wrote the same data each time, so only the volume's first run, from the farthest region, paid for replication." : ""
         return clauses.isEmpty
             ? "Your command did not finish on both NFS and the volume in any region."
-            : "Your command \(clauses.joined(separator: ", and ")).\(caveat)"
+            : "Your command \(clauses.joined(separator: ", and ")).\(caveat)" + (program.inputSentence.map { " \($0)" } ?? "")
     }
 
     /// The command's wall times in one region; nil unless it ran on both kinds there, and never failed.

@@ -5,6 +5,14 @@ package struct ProgramRuns: Codable, Sendable, Equatable {
     package var input: String?
     /// One for each kind and region.
     package var runs: [Run]
+    /// What the volume sent to other regions before the runs, to replicate `input`; null if there is none or it was not measured.
+    package var inputReplication: InputTraffic?
+
+    package struct InputTraffic: Codable, Sendable, Equatable {
+        package var wanBytes: UInt64
+        package var costUsd: Double
+        package init(wanBytes: UInt64, costUsd: Double) { (self.wanBytes, self.costUsd) = (wanBytes, costUsd) }
+    }
 
     /// What a run asked of its mount.
     package struct Use: Codable, Sendable, Equatable {
@@ -82,6 +90,13 @@ package struct ProgramRuns: Codable, Sendable, Equatable {
     }
 
     var commandLine: String { ShellWords.line(command) }
+
+    /// The cost that the runs on a volume do not include; nil without an input.
+    var inputSentence: String? {
+        guard input != nil else { return nil }
+        let cost = inputReplication.map { "sent \(Figure.bytes($0.wanBytes)) (\(Figure.dollars($0.costUsd)))" } ?? "was not measured"
+        return "The volume also pays once for replicating the input, unless the regions have its content already: that \(cost)."
+    }
 
     /// Whether every run used no file, or spent under a twentieth of its time on the mount.
     var barelyUsedMount: Bool {

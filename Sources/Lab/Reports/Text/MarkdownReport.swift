@@ -3,7 +3,10 @@ package struct MarkdownReport: Sendable {
     package let report: ComparisonReport
     package init(_ report: ComparisonReport) { self.report = report }
 
-    package func text() -> String { summary() + details() + method() }
+    package func text() -> String { (report.bill.map(page) ?? summary() + details() + method()) + repetition() }
+
+    /// An indented code block, which no text in the command can end.
+    private func repetition() -> String { paragraph("To repeat this run:") + "\n" + report.commandLines.map { "    \($0)\n" }.joined() }
 
     private func summary() -> String {
         let overview = ComparisonOverview(report: report)

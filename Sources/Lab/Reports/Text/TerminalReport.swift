@@ -6,10 +6,12 @@ package struct TerminalReport: Sendable {
 
     package init(_ report: ComparisonReport) { self.report = report }
 
-    /// The answer on one screen, ending with the path of the report. There is no final line break.
+    /// The answer on one screen, ending with the path of the report and the command that repeats the run. There is no final line break.
     package func summary(reportPath: String) -> String {
+        if let bill = report.bill { return page(bill, reportPath: reportPath) }
         let path = PlainText.wrapped("Report: \(reportPath)", to: Self.width).prefix(4)
-        let linesMax = Self.summaryLinesMax - path.count - 1
+        let repeatLines = min(4, PlainText.wrapped(repetition, to: Self.width).count)
+        let linesMax = Self.summaryLinesMax - path.count - repeatLines - 1
         // Binary search for the most rows that fit. One row always does: all sections together then take 36 lines.
         var (fitting, tooMany) = (1, linesMax + 1)
         while tooMany - fitting > 1 {
@@ -17,14 +19,17 @@ package struct TerminalReport: Sendable {
             if TerminalSummary(report: report, rows: rows).lines.count <= linesMax { fitting = rows } else { tooMany = rows }
         }
         let lines = TerminalSummary(report: report, rows: fitting).lines
-        return (lines + [""] + path).joined(separator: "\n")
+        return (lines + [""] + path + [repetition]).joined(separator: "\n")
     }
+
+    var repetition: String { "Repeat: " + report.commandLines.joined(separator: "\n") }
 
     /// The `--verbose` form: the summary with all its rows, then the details.
     package func text() -> String {
+        if let bill = report.bill { return page(bill, reportPath: nil) }
         let summary = TerminalSummary(report: report, rows: .max).lines.joined(separator: "\n") + "\n\n"
         let details = summary + advice() + sweep() + verdict() + operations() + faults() + prediction()
-        return String(details.dropLast())
+        return details + repetition
     }
 
     private func operations() -> String {

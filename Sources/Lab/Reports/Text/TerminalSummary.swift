@@ -18,14 +18,17 @@ struct TerminalSummary {
         var shown = table
         shown.rows = Array(table.rows.prefix(rows))
         return paragraph("Where to put a volume: \(best.summary)") + paragraph(best.command, indent: 2) + lines(shown)
-            + omitted([(shown.rows.count, table.rows.count, "layouts")])
+            + omitted([(shown.rows.count, table.rows.count, "layouts")]) + paragraph(advice.assumption, indent: 2)
     }
 
     private var sweep: [String] {
         guard let sweep = report.sweep else { return [] }
-        let caption = "Sweep over \(sweep.parameter) (\(sweep.meaning)). Faster file system, mean of all regions"
-        return matrix(caption, rowsAre: "points", columnsAre: "workloads", sweep.matrix)
+        let caption = "Sweep over \(sweep.parameter) (\(sweep.meaning)). Faster file system in one cold pass"
+        return matrix(caption, rowsAre: "rows", columnsAre: "points", extraColumns: 1, sweep.matrix)
     }
+
+    /// A sweep needs the screen for its regions, and its table includes the first point.
+    private var showsWorkloads: Bool { report.sweep == nil || rows == .max }
 
     private var program: [String] {
         guard let answer = report.programAnswer, let command = overview.programCommand else { return [] }
@@ -39,7 +42,7 @@ struct TerminalSummary {
     }
 
     private var workloads: [String] {
-        guard let headline = overview.headline else { return [] }
+        guard showsWorkloads, let headline = overview.headline else { return [] }
         let table = matrix(ComparisonOverview.matrixCaption, rowsAre: "workloads", columnsAre: "regions", overview.matrix)
         return paragraph(headline) + (table.isEmpty ? [] : [""] + table)
     }
@@ -47,7 +50,7 @@ struct TerminalSummary {
     private var replication: [String] {
         let all = report.regionsByDistance
         let regions = Self.spread(all.count, 5).map { all[$0] }
-        guard rows > 1, let table = overview.replicationTable(regions) else { return [] }
+        guard showsWorkloads, rows > 1, let table = overview.replicationTable(regions) else { return [] }
         return paragraph(overview.replicationCaption + ":") + lines(table) + omitted([(regions.count, all.count, "regions")])
     }
 
@@ -63,7 +66,10 @@ struct TerminalSummary {
     }
 
     /// A table with both times in each cell if that fits; otherwise with the factor only, and as many columns as fit.
-    private func matrix(_ caption: String, rowsAre: String, columnsAre: String, _ make: (_ withTimes: Bool) -> TextTable?) -> [String] {
+    /// The last `extraColumns` do not count as `columnsAre`.
+    private func matrix(
+        _ caption: String, rowsAre: String, columnsAre: String, extraColumns: Int = 0, _ make: (_ withTimes: Bool) -> TextTable?
+    ) -> [String] {
         guard let detailed = make(true), let brief = make(false) else { return [] }
         let hasTimes = detailed.width <= Self.tableWidth
         let table = hasTimes ? detailed : brief
@@ -73,7 +79,7 @@ struct TerminalSummary {
         var count = min(columns, 2)
         while count < columns, part(count + 1).width <= Self.tableWidth { count += 1 }
         return paragraph(caption + (hasTimes ? " (NFS / volume):" : ":")) + lines(part(count))
-            + omitted([(kept.count, table.rows.count, rowsAre), (count, columns, columnsAre)])
+            + omitted([(kept.count, table.rows.count, rowsAre), (count - extraColumns, columns - extraColumns, columnsAre)])
     }
 
     /// At most `limit` evenly spaced indices below `count`. They include the last and, if there are several, the first.

@@ -54,6 +54,7 @@ struct FilesystemInWorld {
     var id: FilesystemID?
     /// Regions that are to vote, where its policy is not the standard one.
     var voterRegions: UInt32?
+    var scope = RegionScope.everywhere
     var options = FilesystemOptions()
     /// Of a clone, what it is made of, by its place.
     var origin: Int?

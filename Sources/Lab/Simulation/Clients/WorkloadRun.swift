@@ -77,10 +77,12 @@ package struct WorkloadRun {
     }
 
     /// `voterRegions`: 1, 3 or 5, of a volume; nil for the standard.
-    package mutating func create(_ name: String, _ kind: FilesystemKind, home: RegionID, voterRegions: UInt32? = nil) throws(Failure)
-        -> FilesystemID
-    {
-        try create(FilesystemInWorld(name: name, kind: kind, home: home, voterRegions: voterRegions))
+    package mutating func create(
+        _ name: String, _ kind: FilesystemKind, home: RegionID, voterRegions: UInt32? = nil, stored: [RegionID] = [],
+        onDemand: [RegionID] = []
+    ) throws(Failure) -> FilesystemID {
+        let scope = RegionScope(stored: stored, onDemand: onDemand)
+        return try create(FilesystemInWorld(name: name, kind: kind, home: home, voterRegions: voterRegions, scope: scope))
     }
 
     mutating func create(_ filesystem: FilesystemInWorld) throws(Failure) -> FilesystemID {
@@ -111,8 +113,8 @@ package struct WorkloadRun {
             let node = cell.cursor.isPreparation ? nodes(in: cell.cursor.task.region).last ?? first : first
             world.cells.append(
                 WorkloadCell(cell.cursor, node: node, filesystem: cell.filesystem, kind: cell.cursor.task.kind, stamp: cell.stamp))
-            if modelsMounts, cell.cursor.suitsMount, cell.cursor.task.kind == .nfs {
-                world.cells[world.cells.count - 1].mount = MountModel(cell.cursor.task)
+            if modelsMounts, let root = cell.cursor.mountRoot, cell.cursor.task.kind == .nfs {
+                world.cells[world.cells.count - 1].mount = MountModel(cell.cursor.task, root: root)
             }
         }
         for (after, fault) in faults { world.after(after.inNanoseconds, .fault(fault)) }

@@ -82,7 +82,8 @@ extension World {
             if case .read = operation { cells[index].expected = payload } else { written = payload }
             cells[index].payloadBytes = UInt64(written?.length ?? 0)
             guard cells[index].mount == nil else {
-                cells[index].mount?.begin(operation, payload: written)
+                let programTime = cells[index].cursor.programTime
+                cells[index].mount?.begin(operation, payload: written, now: Instant(nanoseconds: now), programTime: programTime)
                 return runMount(index)
             }
             let buffer = written.map { hosts[cells[index].node].insert(content(of: $0, stamp: cells[index].stamp)) }

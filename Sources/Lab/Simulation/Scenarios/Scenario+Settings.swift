@@ -54,6 +54,12 @@ extension Scenario {
         let gossipOnly = try table["gossip_only"]?.flag() ?? false
         let machines = try Self.machines(try table.required("nodes"), map, limit: gossipOnly ? Self.gossipNodesMax : Self.nodesMax)
         var options = WorldOptions(map: map, machines: machines)
+        do throws(UnknownRegion) {
+            // The simulated network has a path for every pair of its map.
+            if map.hasGaps { options.map = try map.restricted(to: machines.map(\.region.name)) }
+        } catch {
+            throw try table.required("nodes").error(error.description)
+        }
         if let node = table["late"] { try Self.late(node, machines, &options) }
         if let node = table["network"] { options.weather = try NetworkWeather(settings: node) }
         if let node = table["disk"] { options.disk = try DiskWeather(settings: node) }

@@ -78,9 +78,10 @@ private struct SwarmDraw {
     mutating func draw() -> Scenario {
         var regions: [RegionID] = []
         let wanted = min(map.regions.count, [1, 2, 3, 3, 3, 4, 5][chance.below(7)])
-        while regions.count < wanted {
+        func fits(_ region: RegionID) -> Bool { !regions.contains(region) && map.connects(region.name, to: regions.map(\.name)) }
+        while regions.count < wanted, map.regions.contains(where: { fits($0.id) }) {
             let region = map.regions[chance.below(map.regions.count)].id
-            if !regions.contains(region) { regions.append(region) }
+            if fits(region) { regions.append(region) }
         }
         var left = 9
         let machines = regions.map { region in
@@ -89,6 +90,8 @@ private struct SwarmDraw {
             return WorldOptions.Machines(region: region, count: count)
         }
         var options = WorldOptions(map: map, machines: machines)
+        // The simulated network has a path for every pair of its map. The drawn regions have no gap, so this cannot fail.
+        if map.hasGaps, let part = try? map.restricted(to: regions.map(\.name)) { options.map = part }
         drawOptions(&options)
         var scenario = Scenario(name: "swarm", title: "Scenario generated from the seed", options: options)
         drawLoad(&scenario, regions)

@@ -23,6 +23,7 @@ extension World {
         for link in options.map.links { table.setLink(link.from, link.to, RegionLink(roundTrip: link.roundTrip)) }
         var policy = ReplicationPolicy.standard(filesystem.kind)
         if let count = filesystem.voterRegions { policy.voterRegions = count }
+        policy.scope = filesystem.scope
         if let residency, residency.place == place {
             (policy.scope, policy.replicasPerRegion) = (residency.scopes[0], residency.replicasPerRegion)
         }

@@ -16,7 +16,7 @@ package struct ArrivalWatch: ClientCursor {
 
     package let task: WorkloadTask
     package let title = "replication"
-    package let suitsMount = true
+    package let mountRoot: FilePath? = .root
     package private(set) var gaveUp: FileFailure?
     /// When it had read the last byte.
     package private(set) var arrived: Instant?

@@ -16,8 +16,10 @@ package protocol ClientCursor: Sendable {
     var gaveUp: FileFailure? { get }
     /// Whether it puts the inputs, for others to measure with.
     var isPreparation: Bool { get }
-    /// Whether it runs on a mount, in a comparison that has mounts.
-    var suitsMount: Bool { get }
+    /// The directory that stands for its mount point, in a comparison that has mounts. Nil if it always uses a session.
+    var mountRoot: FilePath? { get }
+    /// The time at which its program makes the present call, if that is not now: a replay serializes a program's threads.
+    var programTime: Instant? { get }
     /// Inputs that it has put so far.
     var put: WorkloadCursor.PutCounts { get }
 
@@ -31,12 +33,13 @@ package protocol ClientCursor: Sendable {
 extension ClientCursor {
     package var callLimit: Duration? { nil }
     package var isPreparation: Bool { false }
-    package var suitsMount: Bool { false }
+    package var mountRoot: FilePath? { nil }
+    package var programTime: Instant? { nil }
     package var put: WorkloadCursor.PutCounts { WorkloadCursor.PutCounts() }
 }
 
 extension WorkloadCursor: ClientCursor {
     package var isPreparation: Bool { task.part == .prepare }
-    package var suitsMount: Bool { !isPreparation }
+    package var mountRoot: FilePath? { isPreparation ? nil : .root }
     package var title: String { workload.name }
 }

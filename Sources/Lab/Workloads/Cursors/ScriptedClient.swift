@@ -6,6 +6,7 @@ package import Primitives
 package struct ScriptedClient: ClientCursor {
     package let task: WorkloadTask
     package let title: String
+    package var mountRoot: FilePath?
     package private(set) var gaveUp: FileFailure?
     /// When it began, and when its last step succeeded.
     package private(set) var began: Instant?
@@ -47,6 +48,7 @@ package struct ScriptedClient: ClientCursor {
             let (operation, payload) = steps[place]
             return switch operation {
             case .write(_, let offset): .perform(.write(handle: handle, offset: offset), payload: payload)
+            case .read(_, let offset, let length): .perform(.read(handle: handle, offset: offset, length: length), payload: payload)
             case .close(_, let abandon): .perform(.close(handle: handle, abandon: abandon), payload: nil)
             default: .perform(operation, payload: payload)
             }

@@ -1,18 +1,18 @@
 package import FileAPI
 package import Primitives
 
-/// Linux and a FUSE mount of a network file system, for the simulator. It turns one program's operations into the requests that the
-/// mount would send to its node: path walks with cached names, readahead, write-behind and lock polling.
+/// Linux and a FUSE mount of a network file system, for simulations, traces and machines without FUSE. It turns one program's operations
+/// into the requests that the mount would send to its node: path walks with cached names, readahead, write-behind and lock polling.
 ///
 /// The caller begins an operation, and then calls `next` until it must wait. After each reply or pause it calls `next` again.
-package struct MountModel {
-    package struct Request {
+package struct MountModel: Sendable {
+    package struct Request: Sendable {
         package let operation: FileOperation
         package var payload: Payload?
         fileprivate var purpose = Purpose.stage
     }
 
-    package enum Next {
+    package enum Next: Sendable {
         case send(Request)
         case wait
         case pause(Duration)
@@ -41,7 +41,11 @@ package struct MountModel {
     }
 
     private let task: WorkloadTask
-    private var names = NameModel()
+    private var names: NameModel
+    /// Names whose last lookup failed. The kernel creates such a name without looking it up again.
+    private var missing: Set<FilePath> = []  // looked up only
+    /// The program's clock minus the caller's. Cached names expire by the program's.
+    private var skew = Duration.zero
     private var pages: [FilePath: PageModel] = [:]  // looked up only
     private var openFiles: [HandleID: OpenFile] = [:]  // looked up only
     private var outbox: [Next] = []
@@ -57,10 +61,12 @@ package struct MountModel {
     private var outcome = FileOutcome(value: .done, cost: OperationCost())
     private var failure: FileFailure?
 
-    package init(_ task: WorkloadTask) { self.task = task }
+    /// `root` is the directory that stands for the mount point.
+    package init(_ task: WorkloadTask, root: FilePath) { (self.task, names) = (task, NameModel(root: root)) }
 
-    package mutating func begin(_ operation: FileOperation, payload: Payload?) {
-        (isBusy, stages) = (true, MountStage.all(of: operation, payload, by: task))
+    /// `programTime`: see `ClientCursor`.
+    package mutating func begin(_ operation: FileOperation, payload: Payload?, now: Instant, programTime: Instant?) {
+        (isBusy, stages, skew) = (true, MountStage.all(of: operation, payload, by: task), (programTime ?? now) - now)
         if case .read(let handle, _, _) = operation { stages.insert(.attributes(self[handle].path), at: 0) }
     }
 
@@ -89,12 +95,14 @@ package struct MountModel {
         case .read(let path, let range, let mark):
             pages[path]?.settle(range, arrived: cost != nil)
             pages[path]?.ahead.delivery.came(range.count, since: mark, now)
+            // Failed readahead concerns only a program that waits for those bytes.
+            guard case .read(let handle, let wanted)? = stages.first, self[handle].path == path, wanted.overlaps(range) else { return }
         case .stage:
             guard let stage = awaited.take() else { preconditionFailure("a reply that no stage awaits") }
             // A refusal reports no cost.
             outcome.cost.wideAreaRoundTrips += cost?.wideAreaRoundTrips ?? (isRemote ? 1 : 0)
             switch reply {
-            case .success(let answer): return complete(stage, answer.value, now)
+            case .success(let answer): return complete(stage, answer.value, now + skew)
             case .failure(let error): if tolerates(error, in: stage, now) { return }
             }
         }
@@ -113,6 +121,7 @@ package struct MountModel {
         case .write(let handle, let offset, let payload):
             guard writesInFlight < Self.writesInFlightMax else { return false }
             (writesInFlight, self[handle].isDirty) = (writesInFlight + 1, true)
+            names.extend(self[handle].path, to: offset + UInt64(payload.length))
             outbox.append(.send(Request(operation: .write(handle: handle, offset: offset), payload: payload, purpose: .write)))
         case .flush where writesInFlight > 0: return false
         case .release(let handle):
@@ -122,14 +131,18 @@ package struct MountModel {
             if let file = openFiles.removeValue(forKey: handle), let target = file.target {
                 stages += MountStage.renaming(file.path, to: target)
             }
-        case .lookup(let path, _) where isRemote && !names.hasName(path, at: now):
-            guard names.countLookup(in: path.parent, at: now) else { break }
+        case .lookup(let path, mayBeMissing: true) where missing.contains(path):
+            missing.remove(path)
+            return true
+        case .lookup(let path, _) where isRemote && !names.hasName(path, at: now + skew):
+            guard names.countLookup(in: path.parent, at: now + skew) else { break }
             stages = [.prefetch(path.parent), stage] + stages
             return true
-        case .open(let path, .create, _) where names.exists(path): stages.insert(.truncate(path), at: 0)
+        case .open(let path, .create(_, _, truncate: true), _) where names.exists(path):
+            stages.insert(.setAttributes(path, AttributeChanges(size: 0)), at: 0)
         default: break
         }
-        if let operation = operation(for: stage, now) {
+        if let operation = operation(for: stage, now + skew) {
             awaited = stage
             outbox.append(.send(Request(operation: operation)))
         }
@@ -165,12 +178,14 @@ package struct MountModel {
         case .makeDirectory(let path): names.exists(path) ? nil : make(path, .directory)
         case .open(let path, let mode, _):
             names.exists(path) ? .open(path: names.entry(path), mode: mode == .read ? .read : .write) : make(path, .file)
-        case .truncate(let path): .setAttributes(path: names.object(path), changes: AttributeChanges(size: 0))
+        case .setAttributes(let path, let changes): .setAttributes(path: names.object(path), changes: changes)
+        case .copy(let from, let to, let copy): .copyRange(from: names.object(from), to: names.object(to), copy)
         case .rename(let from, let to): .rename(from: names.entry(from), to: names.entry(to), noReplace: false)
         case .remove(let path): .remove(path: names.entry(path), recursive: false)
         case .flush(let handle): self[handle].isDirty ? .flush(handle: handle) : nil
         case .openLocker(let handle): self[handle].locker == nil ? .mount(.openLockOwner(names.object(self[handle].path).base)) : nil
-        case .lock(let handle, let range, _): self[handle].locker.map { .lock(handle: $0, range: range, exclusive: true, wait: false) }
+        case .lock(let handle, let range, let exclusive, _):
+            self[handle].locker.map { .lock(handle: $0, range: range, exclusive: exclusive, wait: false) }
         case .unlock(let handle, let range): self[handle].locker.map { .unlock(handle: $0, range: range) }
         case .closeLocker(let handle): self[handle].locker.map { .unlock(handle: $0, range: LockRange(start: 0, length: .max)) }
         case .read, .write, .release: nil
@@ -179,7 +194,8 @@ package struct MountModel {
 
     private mutating func complete(_ stage: MountStage, _ value: FileValue, _ now: Instant) {
         switch (stage, value) {
-        case (.attributes(let path), .attributes(let found)), (.status(let path), .attributes(let found)):
+        case (.attributes(let path), .attributes(let found)), (.status(let path), .attributes(let found)),
+            (.setAttributes(let path, _), .attributes(let found)):
             names.learn(found, of: path, withName: false, at: now)
         case (.lookup(let path, _), .attributes(let found)): names.learn(found, of: path, withName: true, at: now)
         case (.list(let path, _), .entries(let entries, _)), (.prefetch(let path), .entries(let entries, _)):
@@ -200,10 +216,15 @@ package struct MountModel {
             // The mount reads a small file alongside its open. The request is sent only for its traffic.
             pages[path]?.settle(0..<found.size, arrived: true)
             outbox.append(.send(Request(operation: .readFiles([names.object(path)]), purpose: .unawaited)))
-        case (.rename(let from, let to), _): names.move(from, to: to)
-        case (.remove(let path), _): names.move(path, to: nil)
+        case (.rename(let from, let to), _):
+            names.move(from, to: to)
+            pages[to] = pages.removeValue(forKey: from)
+        case (.remove(let path), _):
+            names.move(path, to: nil)
+            pages[path] = nil
+        case (.copy(_, let to, let copy), _): names.extend(to, to: copy.target + copy.length)
         case (.openLocker(let handle), .opened(let locker, _)): self[handle].locker = locker
-        case (.flush(let handle), _), (.lock(let handle, _, _), _):
+        case (.flush(let handle), _), (.lock(let handle, _, _, _), _):
             self[handle].isDirty = false
             names.invalidateAttributes(self[handle].path)
             pages[self[handle].path] = nil
@@ -213,10 +234,13 @@ package struct MountModel {
 
     private mutating func tolerates(_ error: FileFailure, in stage: MountStage, _ now: Instant) -> Bool {
         switch (stage, error.code) {
-        case (.lookup(let path, mayBeMissing: true), .notFound): names.forget(path)
+        case (.lookup(let path, let mayBeMissing), .notFound):
+            names.forget(path)
+            if !mayBeMissing { missing.insert(path) }
+            return mayBeMissing
         case (.makeDirectory, .exists): break
-        case (.lock(let handle, let range, let pause), .wouldBlock):
-            stages.insert(.lock(handle, range, pause: min(pause * 2, .milliseconds(500))), at: 0)
+        case (.lock(let handle, let range, let exclusive, let pause), .wouldBlock):
+            stages.insert(.lock(handle, range, exclusive: exclusive, pause: min(pause * 2, .milliseconds(500))), at: 0)
             pausedUntil = now + pause
             outbox.append(.pause(pause))
         default: return false

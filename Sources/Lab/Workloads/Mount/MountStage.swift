@@ -2,7 +2,7 @@ internal import FileAPI
 internal import Primitives
 
 /// A part of a system call on a modelled mount. It may need no request, if its result is cached.
-enum MountStage {
+enum MountStage: Sendable {
     /// GETATTR, as for the kernel's permission check.
     case attributes(FilePath)
     /// GETATTR for `stat`.
@@ -14,7 +14,8 @@ enum MountStage {
     case makeDirectory(FilePath)
     /// With `target`, the file is temporary and is renamed when it is closed.
     case open(FilePath, OpenMode, target: FilePath? = nil)
-    case truncate(FilePath)
+    case setAttributes(FilePath, AttributeChanges)
+    case copy(FilePath, FilePath, RangeCopy)
     case rename(FilePath, FilePath)
     case remove(FilePath)
     case read(HandleID, Range<UInt64>)
@@ -23,7 +24,7 @@ enum MountStage {
     /// Each lock owner has a handle of its own.
     case openLocker(HandleID)
     /// `pause` precedes the next attempt.
-    case lock(HandleID, LockRange, pause: Duration = .milliseconds(20))
+    case lock(HandleID, LockRange, exclusive: Bool, pause: Duration = .milliseconds(20))
     case unlock(HandleID, LockRange)
     /// `close` releases all locks of the process.
     case closeLocker(HandleID)
@@ -40,7 +41,7 @@ enum MountStage {
         path.isRoot ? [] : makingPath(path.parent) + walk(path, mayBeMissing: true) + [.makeDirectory(path)]
     }
 
-    /// The stages of the system calls that a live comparison makes for a workload's operation.
+    /// The stages of the system calls behind one operation of a workload or a trace.
     static func all(of operation: FileOperation, _ payload: Payload?, by task: WorkloadTask) -> [MountStage] {
         switch (operation, payload) {
         case (.stat(let path, _), _): walk(path) + [.status(path)]
@@ -56,7 +57,9 @@ enum MountStage {
         case (.read(let handle, let offset, let length), _): [.read(handle, offset..<offset + UInt64(length))]
         case (.write(let handle, let offset), let payload?): [.write(handle, offset: offset, payload)]
         case (.sync(let handle), _): [.flush(handle)]
-        case (.lock(let handle, let range, _, _), _): [.openLocker(handle), .lock(handle, range)]
+        case (.lock(let handle, let range, let exclusive, _), _): [.openLocker(handle), .lock(handle, range, exclusive: exclusive)]
+        case (.setAttributes(let path, let changes), _): walk(path) + [.setAttributes(path, changes)]
+        case (.copyRange(let from, let to, let copy), _): walk(from) + walk(to) + [.copy(from, to, copy)]
         case (.unlock(let handle, let range), _): [.flush(handle), .unlock(handle, range)]
         case (.close(let handle, _), _): [.flush(handle), .closeLocker(handle), .release(handle)]
         default: preconditionFailure("no workload performs \(operation.name) on a network file system")

@@ -1,8 +1,8 @@
 internal import FileAPI
 internal import Primitives
 
-/// The names and attributes that the kernel and a mount have cached, by path.
-struct NameModel {
+/// The names and attributes that the kernel and a mount have cached.
+struct NameModel: Sendable {
     /// A mount's default timeout for both.
     private static let timeout = Duration.seconds(3)
     /// After this many lookups in a directory, the mount lists it (`Neighbours` in FUSEMount).
@@ -17,37 +17,71 @@ struct NameModel {
         var isTouched = false
     }
 
-    private var known: [FilePath: Entry] = [.root: Entry()]  // looked up only
+    /// A name within its directory's inode, so that a renamed directory keeps its entries. The root has no name.
+    private struct Place: Hashable {
+        var directory = InodeID.root
+        var name: [UInt8] = []
+    }
+
+    /// The directory that stands for the mount point. The path to it is looked up only once.
+    private let root: FilePath
+    private var known: [Place: Entry] = [Place(): Entry()]  // looked up only
     private var lookups: [FilePath: (until: Instant, count: Int)] = [:]  // looked up only
 
-    func exists(_ path: FilePath) -> Bool { known[path] != nil }
-    func size(of path: FilePath) -> UInt64 { known[path]?.size ?? 0 }
-    func hasName(_ path: FilePath, at now: Instant) -> Bool { now < known[path]?.nameUntil ?? .zero }
-    func hasAttributes(_ path: FilePath, at now: Instant) -> Bool { now < known[path]?.attributesUntil ?? .zero }
-    func hasStatus(_ path: FilePath, at now: Instant) -> Bool { hasAttributes(path, at: now) && known[path]?.isTouched == false }
+    init(root: FilePath) { self.root = root }
+
+    private func place(_ path: FilePath) -> Place? {
+        var place = Place()
+        for name in path.components {
+            guard let directory = known[place] else { return nil }
+            place = Place(directory: directory.inode, name: name)
+        }
+        return place
+    }
+
+    private subscript(path: FilePath) -> Entry? {
+        get { place(path).flatMap { known[$0] } }
+        set { if let place = place(path) { known[place] = newValue } }
+    }
+
+    private func leadsToRoot(_ path: FilePath) -> Bool { root.components.starts(with: path.components) && exists(path) }
+
+    func exists(_ path: FilePath) -> Bool { self[path] != nil }
+    func size(of path: FilePath) -> UInt64 { self[path]?.size ?? 0 }
+    func hasName(_ path: FilePath, at now: Instant) -> Bool { leadsToRoot(path) || now < self[path]?.nameUntil ?? .zero }
+    func hasAttributes(_ path: FilePath, at now: Instant) -> Bool {
+        path != root && leadsToRoot(path) || now < self[path]?.attributesUntil ?? .zero
+    }
+    func hasStatus(_ path: FilePath, at now: Instant) -> Bool { hasAttributes(path, at: now) && self[path]?.isTouched == false }
 
     /// As a mount addresses an object: by its inode.
-    func object(_ path: FilePath) -> FilePath { known[path].map { FilePath(base: $0.inode, components: []) } ?? path }
+    func object(_ path: FilePath) -> FilePath { self[path].map { FilePath(base: $0.inode, components: []) } ?? path }
     /// As a mount addresses a name: within its directory's inode.
     func entry(_ path: FilePath) -> FilePath { object(path.parent).appending(path.name ?? []) }
 
     mutating func learn(_ attributes: FileAttributes, of path: FilePath, withName: Bool, at now: Instant) {
-        let nameUntil = withName ? now + Self.timeout : known[path]?.nameUntil ?? .zero
-        known[path] = Entry(inode: attributes.inode, size: attributes.size, nameUntil: nameUntil, attributesUntil: now + Self.timeout)
+        let nameUntil = withName ? now + Self.timeout : self[path]?.nameUntil ?? .zero
+        self[path] = Entry(inode: attributes.inode, size: attributes.size, nameUntil: nameUntil, attributesUntil: now + Self.timeout)
     }
 
-    mutating func invalidateAttributes(_ path: FilePath) { known[path]?.attributesUntil = .zero }
-    mutating func touch(_ path: FilePath) { known[path]?.isTouched = true }
-    mutating func forget(_ path: FilePath) { known[path] = nil }
+    mutating func invalidateAttributes(_ path: FilePath) { self[path]?.attributesUntil = .zero }
+    mutating func touch(_ path: FilePath) { self[path]?.isTouched = true }
+    mutating func forget(_ path: FilePath) { self[path] = nil }
+
+    mutating func extend(_ path: FilePath, to end: UInt64) {
+        let size = max(end, size(of: path))
+        self[path]?.size = size
+    }
 
     /// A rename, or a removal if `target` is nil.
     mutating func move(_ path: FilePath, to target: FilePath?) {
-        let entry = known.removeValue(forKey: path)
+        let entry = self[path]
+        forget(path)
         touch(path.parent)
         // A directory that loses names is not listed.
         lookups[path.parent]?.count = Self.lookupsBeforeListing + 1
         guard let target else { return }
-        known[target] = entry
+        self[target] = entry
         touch(target.parent)
     }
 

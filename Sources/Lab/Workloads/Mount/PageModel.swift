@@ -2,7 +2,7 @@ internal import FileAPI
 internal import Primitives
 
 /// The cached content of one file, and the reads that the kernel and the mount make ahead of a program. Nothing is evicted.
-struct PageModel {
+struct PageModel: Sendable {
     /// The units of the mount's cache and of its requests (`ContentCache` in FUSEMount).
     static let (block, request): (UInt64, UInt64) = (64 << 10, 1 << 20)
 
@@ -13,6 +13,8 @@ struct PageModel {
     private var blocks: [UInt64: Bool] = [:]  // looked up only
     /// The end of the kernel's own readahead.
     private var kernelEnd: UInt64 = 0
+    /// The last short read, which is asked for again until it has arrived.
+    private var followed: Range<UInt64>?
 
     init(change: UInt64? = nil) { self.change = change }
 
@@ -29,6 +31,12 @@ struct PageModel {
     /// The requests that a program's read causes. From the second long read on, the kernel stays one request ahead.
     mutating func requests(for range: Range<UInt64>, size: UInt64) -> [Range<UInt64>] {
         var end = range.upperBound
+        if UInt64(range.count) < Self.request, exchange(&followed, with: range) != range {
+            let window = ahead.follow(range)
+            if !window.isEmpty { end = (window.upperBound + Self.request - 1) / Self.request * Self.request }
+        }
+        // After a seek backwards, the kernel starts its readahead again.
+        if kernelEnd > range.upperBound + 2 * Self.request { kernelEnd = 0 }
         while UInt64(range.count) >= Self.request, kernelEnd < min(size, range.upperBound + min(range.lowerBound, Self.request)) {
             let start = max(kernelEnd, range.lowerBound)
             kernelEnd = start + Self.request

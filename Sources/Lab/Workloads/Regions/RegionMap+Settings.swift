@@ -26,6 +26,7 @@ extension RegionMap {
         if prices.contains(nil), items.contains(where: { $0["usd_per_gb"] == nil }) { defaults.append("$\(Self.defaultPrice) per GB") }
         if table["flow_window"] == nil { defaults.append("1 MiB flow window") }
         let name = try table["name"]?.text(limit: 64) ?? Self.defaultName(file: root.file)
+        if name == "none", let node = table["name"] { throw node.error("'none' is reserved", hint: "choose another name") }
         let source = try table["source"]?.text() ?? "not stated"
         let betweenZones = try zones?["between_zones_ms"]?.milliseconds(to: 100) ?? .microseconds(500)
         self.init(
@@ -136,7 +137,13 @@ extension RegionMap {
                         dollarsPerGigabyte: price?[from] ?? prices[indices[from]] ?? defaultPrice, loss: (loss?[from] ?? 0) / 100))
             }
         }
-        try requireComplete(names, seen, keys: missing, node)
+        guard missing.isEmpty else {
+            let more = missing.count > 500 ? " and \(missing.count - 500) more" : ""
+            throw node.error("missing \(missing.prefix(500).joined(separator: ", "))\(more)")
+        }
+        guard names.count == 1 || !links.isEmpty else {
+            throw node.error("no round-trip times", hint: "give one for at least one pair of regions")
+        }
         return links
     }
 
@@ -149,22 +156,5 @@ extension RegionMap {
         let items = try node.list(limit: 2)
         guard items.count == 2 else { throw node.error("expected one value or [forward, back]") }
         return [try items[0].number(from: 0, to: maximum), try items[1].number(from: 0, to: maximum)]
-    }
-
-    /// Reports every missing key and every missing pair in one error.
-    private static func requireComplete(_ names: [String], _ seen: Set<[String]>, keys: [String], _ node: SettingsNode)
-        throws(SettingsError)
-    {
-        var pairs: [String] = []
-        for (index, first) in names.enumerated() {
-            for second in names[(index + 1)...] where !seen.contains([first, second]) { pairs.append("\(first) and \(second)") }
-        }
-        func listed(_ items: [String]) -> String {
-            items.prefix(500).joined(separator: ", ") + (items.count > 500 ? " and \(items.count - 500) more" : "")
-        }
-        var reasons = keys.isEmpty ? [] : ["missing \(listed(keys))"]
-        if !pairs.isEmpty { reasons.append("no link between \(listed(pairs))") }
-        guard !reasons.isEmpty else { return }
-        throw node.error(reasons.joined(separator: "; "), hint: "every pair of regions needs one round-trip time")
     }
 }

@@ -7,6 +7,8 @@ package import Primitives
 /// A link is symmetric in round trip and jitter, and may differ by direction in capacity and price.
 /// Throughput of one TCP flow is its window divided by the round trip (docs/reference/region-maps.md); many flows
 /// together are limited by the link's capacity.
+///
+/// A map may have gaps: pairs without a link. Pass the regions that will run to `restricted(to:)`, which refuses a gap among them.
 package struct RegionMap: Hashable, Sendable {
     package struct Region: Hashable, Sendable {
         package var id: RegionID
@@ -69,12 +71,12 @@ package struct RegionMap: Hashable, Sendable {
     package var betweenZones: Duration
     /// In order of id.
     package private(set) var regions: [Region]
-    /// Both directions of each pair, in order of (from, to).
+    /// Both directions of each pair that has a link, in order of (from, to).
     package private(set) var links: [Link]
     /// The regions as the user's file lists them, which determines the default primary. Nil for a built-in map.
     package var fileOrder: [RegionID]?
 
-    /// Regions and links in any order; every pair must be there in both directions, once.
+    /// Regions and links in any order; a link must be there in both directions, once.
     /// `RegionMap(settings:)` checks a file for that with clear errors.
     package init(
         name: String, title: String, source: String, date: String, sameZone: Duration, betweenZones: Duration, regions: [Region],
@@ -92,10 +94,10 @@ package struct RegionMap: Hashable, Sendable {
     }
 
     package func checkInvariants() {
-        precondition(links.count == regions.count * (regions.count - 1), "map \(name): a pair of regions has no link, or two")
         for (a, b) in zip(links, links.dropFirst()) {
             precondition((a.from, a.to) < (b.from, b.to), "map \(name): \(a.from)–\(a.to) twice")
         }
+        precondition(links.allSatisfy { contains($0.from) && link(from: $0.to, to: $0.from) != nil }, "map \(name): a link is one-way")
     }
 }
 
@@ -140,13 +142,24 @@ extension RegionMap {
         return id
     }
 
-    /// The map of some of its regions; unknown names are an error.
+    package var hasGaps: Bool { links.count < regions.count * (regions.count - 1) }
+
+    /// Whether `name` has a link to each of `others`.
+    package func connects(_ name: String, to others: [String]) -> Bool {
+        others.allSatisfy { link(from: RegionID(name), to: RegionID($0)) != nil }
+    }
+
+    /// The map of some of its regions. An unknown name is an error, and so is a pair without a link.
     package func restricted(to names: [String]) throws(UnknownRegion) -> RegionMap {
         var kept: [Region] = []
         for name in names {
             let id = try region(named: name)
             if let region = self[id], !kept.contains(region) { kept.append(region) }
         }
+        let gaps = kept.indices.flatMap { index in
+            kept[(index + 1)...].filter { link(from: kept[index].id, to: $0.id) == nil }.map { "\(kept[index].id) and \($0.id)" }
+        }
+        guard gaps.isEmpty else { throw UnknownRegion(gaps: gaps, map: name) }
         var copy = self
         copy.regions = kept.sorted { $0.id < $1.id }
         copy.links = links.filter { link in copy.contains(link.from) && copy.contains(link.to) }
@@ -164,17 +177,20 @@ extension RegionMap {
     }
 }
 
-/// A region that the map does not have.
+/// A region that the map does not have, or pairs of regions for which it has no link.
 package struct UnknownRegion: Error, Hashable, Sendable, CustomStringConvertible {
-    package let name: String
-    package let map: String
-    package let known: [String]
+    private static let gapsShown = 20
+
+    package let description: String
+
     package init(name: String, map: String, known: [String]) {
-        self.name = name
-        self.map = map
-        self.known = known
+        description = "region \(name): the map \(map) has no such region; \(Suggestion.sentence(for: name, among: known))"
     }
-    package var description: String {
-        "region \(name): the map \(map) has no such region; \(Suggestion.sentence(for: name, among: known))"
+
+    init(gaps: [String], map: String) {
+        let more = gaps.count > Self.gapsShown ? " (and \(gaps.count - Self.gapsShown) more pairs)" : ""
+        description =
+            "the map \(map) has no round-trip time between \(gaps.prefix(Self.gapsShown).joined(separator: ", "))\(more); "
+            + "add the missing values, or use other regions"
     }
 }

@@ -45,18 +45,54 @@ package struct TraceCursor: ClientCursor {
     private var samples: [Sample] = []
     /// Events that began more than a tenth of a second after their time.
     package private(set) var late = 0
+    private var clock: ReplayClock
+    /// Whether it waits for each event's think time instead of its time.
+    private let isPacedByThinkTime: Bool
+    private var hasThought = false
+    private var hasLostCommit = false
+
+    /// The longest pause for a think time. It lets readahead arrive; the clock counts the rest.
+    private static let pauseMax = Duration.milliseconds(500)
+    private static let mergedReadMax: UInt32 = 2 << 20
 
     package init(_ trace: Trace, client: Int, base: FilePath, kind: FilesystemKind, region: RegionID, repetition: Int, seed: UInt64) {
         self.trace = trace
         self.base = base
         self.seed = seed
-        events = trace.events.filter { $0.client == client }
+        events = Self.mergingReads(trace.events.filter { $0.client == client })
+        clock = ReplayClock(events)
+        isPacedByThinkTime = trace.isPacedByThinkTime
+        // Untimed: a program starts in its working directory.
+        queue = [Step(operation: .stat(path: base, followLinks: true))]
         commitsAtClose = !trace.has(.commit)
         reloadsAlways = !trace.has(.reload)
         task = WorkloadTask(kind: kind, region: region, part: .cell(repetition: repetition), client: client)
     }
 
+    /// The kernel's readahead overlaps a thread's reads, which shows as no think time between them. They are replayed as one.
+    private static func mergingReads(_ events: [Trace.Event]) -> [Trace.Event] {
+        var merged: [Trace.Event] = []
+        var lastOfThread: [Int: Int] = [:]  // looked up only
+        for event in events {
+            if event.verb == .read, event.think == .zero, let index = event.thread.flatMap({ lastOfThread[$0] }),
+                merged[index].verb == .read, merged[index].path == event.path, merged[index].bytes + event.bytes <= mergedReadMax,
+                merged[index].offset + UInt64(merged[index].bytes) == event.offset
+            {
+                merged[index].bytes += event.bytes
+                continue
+            }
+            if let thread = event.thread { lastOfThread[thread] = merged.count }
+            merged.append(event)
+        }
+        return merged
+    }
+
     package var title: String { trace.name }
+    package var mountRoot: FilePath? { base }
+    package var programTime: Instant? { isPacedByThinkTime ? began.map { $0 + clock.now } : nil }
+
+    /// How long the client's program would run, until its changes are durable. Nil if the replay did not get that far.
+    package var runTime: Duration? { stage == .finished && gaveUp == nil && !hasLostCommit ? clock.total : nil }
 
     package mutating func takeSamples() -> [Sample] {
         defer { samples = [] }
@@ -91,6 +127,7 @@ package struct TraceCursor: ClientCursor {
                     // Both kinds end with every change durable, also in files that the trace left open.
                     if !hasSyncedAll {
                         hasSyncedAll = true
+                        clock.finish()
                         var names: [String] = []
                         for event in events where open[event.path]?.isDirty == true && !names.contains(event.path) {
                             names.append(event.path)
@@ -106,16 +143,25 @@ package struct TraceCursor: ClientCursor {
                     stage = .closing
                     continue
                 }
-                let due = (began ?? now) + events[place].at
-                if now < due {
+                let pause = pause(before: events[place], now: now)
+                if pause > .zero {
                     stage = .pausing
-                    return .pause(due - now)
+                    return .pause(pause)
                 }
-                if now - due > .milliseconds(100) { late += 1 }
+                if pause < .milliseconds(-100) { late += 1 }
+                clock.begin(events[place], at: place)
                 plan(events[place])
-                place += 1
+                (place, hasThought) = (place + 1, false)
             }
         }
+    }
+
+    /// Negative if the event is late.
+    private mutating func pause(before event: Trace.Event, now: Instant) -> Duration {
+        guard isPacedByThinkTime else { return (began ?? now) + event.at - now }
+        // A live timer cannot keep a shorter pause.
+        guard !exchange(&hasThought, with: true), let think = event.think, think >= .milliseconds(1) else { return .zero }
+        return min(think, Self.pauseMax)
     }
 
     /// Nil where the file could not be opened.
@@ -240,7 +286,7 @@ package struct TraceCursor: ClientCursor {
             // What is staged and cannot be committed would stand in the way of all that follows.
             if case .commit = step.operation {
                 queue = [Step(operation: .reload(.local, discard: true))]
-                isStaged = false
+                (isStaged, hasLostCommit) = (false, true)
             }
         case (_, .sessionOpened), (_, .sessionClosed), (_, .paused), (_, .done), (_, .failed):
             preconditionFailure("a result that answers no step")
@@ -272,6 +318,8 @@ package struct TraceCursor: ClientCursor {
     /// Cold the first time that this client does this to this place.
     private mutating func sample(_ step: Step, _ took: Duration, cost: OperationCost, read: UInt64, failure: FileFailure?) {
         guard let operation = step.timed else { return }
+        // A program's mount has loaded its version before the program starts.
+        if operation != .reload || place > 1 { clock.spend(took) }
         var key = "\(operation.rawValue) \(step.path ?? "")"
         switch step.operation {
         case .stat(let path, _), .list(let path, _, _), .open(let path, _): key += "\(path)"

@@ -50,7 +50,7 @@ struct BothWorlds: Sendable {
         var world = SimulatedWorld.Options(map: map, seed: Self.seed, costs: costs, version: AtollVersion.text)
         for name in nodes { world.nodesPerRegion[RegionID(name), default: 0] += 1 }
         world.slowStart = live.isKernelTCP
-        world.modelsMounts = options.mounts != nil
+        world.modelsMounts = options.modelsMounts
         return world
     }
 

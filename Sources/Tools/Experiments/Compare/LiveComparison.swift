@@ -18,7 +18,7 @@ struct LiveComparison: Sendable {
 
     /// A failed command ends the comparison, and the report has the runs up to it.
     func run() async throws -> (ComparisonReport, ProgramComparison.Failure?) {
-        let began = ContinuousClock.now
+        let (began, shaping) = (ContinuousClock.now, LiveLinks.shaping(local))
         var outcome: ProgramComparison.Outcome?
         if !command.isEmpty {
             outcome = try await ProgramComparison(
@@ -32,7 +32,10 @@ struct LiveComparison: Sendable {
         var report = outcome?.failure == nil ? try await workloads() : try await measure(options)
         report.durationSeconds += commandSeconds
         report.program = outcome?.program
-        report.notes = (options.workloads.isEmpty ? [] : report.notes) + (outcome?.notes ?? []) + cluster.caveats
+        report.notes = (options.workloads.isEmpty ? [] : report.notes) + (outcome?.notes ?? []) + cluster.caveats + options.linkNotes
+        if LiveLinks.shaping(local) != shaping {
+            report.notes.append("The links were changed during the run, so its results mix two maps. The report shows the first.")
+        }
         return (report, outcome?.failure)
     }
 

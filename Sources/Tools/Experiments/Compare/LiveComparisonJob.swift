@@ -45,7 +45,7 @@ package struct LiveComparisonJob: Sendable {
         defer { progress.clear() }
         // ATOLL_ENDPOINT alone does not count: scripts that export it expect compare to use the local cluster.
         let remote = cluster.endpoint == nil ? nil : try RemoteEndpoint.named(by: cluster, "compare")
-        let directory = ClusterDirectory(cluster.dataDirectory)
+        let directory = ClusterDirectory(cluster)
         let local: ClusterNodes.Local? =
             remote == nil ? ClusterNodes.Local(file: try ClusterFile.require(directory, "compare"), directory: directory) : nil
         if let input = job.input, !LocalFiles.exists(input) { throw CommandFailure("compare", "--input \(input)", "no such directory") }
@@ -91,7 +91,7 @@ package struct LiveComparisonJob: Sendable {
         guard !job.usesModelledClient, options.workloads.contains(where: { $0.trace == nil }) else { return nil }
         let mounts = WorkloadMounts(cluster: live, primary: options.primary)
         do { try await mounts.check(nonce: options.nonce, on: options.existing[.nfs]) } catch let error as CommandFailure {
-            progress.show("warning: using the modelled NFS client: \(error)")
+            progress.show("warning: using modelled mounts: \(error)")
             return nil
         }
         return mounts
@@ -118,18 +118,19 @@ package struct LiveComparisonJob: Sendable {
             guard let name else { continue }
             existing[kind] = try await live.existingFilesystem(named: name, kind: kind, primary: RegionID(home))
         }
-        let (workloads, regionMap) = try await job.workloads.settings {
-            let found = try await self.regionMap(local)
-            for region in live.regions { _ = try found.region(named: region.name) }
-            return found
+        let (workloads, links) = try await job.workloads.settings {
+            try await LiveLinks.find(named: job.map, regions: live.regions.map(\.name), local: local, cluster: cluster)
         }
+        for note in links.notes { progress.show("warning: \(note)") }
         var options = ComparisonOptions(
-            workloads: try job.workloads.placed(workloads, in: regions, home: home), map: regionMap, primary: RegionID(home),
+            workloads: try job.workloads.placed(workloads, in: regions, home: home), map: links.map, primary: RegionID(home),
             nonce: UInt64.random(in: 1...UInt64.max))
-        options.existing = existing
+        (options.existing, options.mapIsExact) = (existing, links.isExact)
+        options.linkNotes = links.notes.map { $0.prefix(1).uppercased() + $0.dropFirst() + "." }
         options.measuresReplication = true
         options.mounts = try await mounts(live, options)
-        if options.mounts == nil { options.workloads = try WorkloadSelection.shortenedForModelledClient(options.workloads) }
+        options.modelsMounts = !job.usesModelledClient
+        if job.usesModelledClient { options.workloads = try WorkloadSelection.shortenedForModelledClient(options.workloads) }
         options.inputFolder = job.input
         options.budget = budget
         options.keep = keep
@@ -142,14 +143,5 @@ package struct LiveComparisonJob: Sendable {
         }
         ComparisonJob.describe(&options)
         return options
-    }
-
-    /// The map from --map, else the one that the local cluster was started with, else the nodes' own measurements without prices.
-    private func regionMap(_ local: ClusterNodes.Local?) async throws -> RegionMap {
-        if let map = job.map { return try SettingsLibrary.map(map) }
-        if let local, LocalFiles.exists(local.directory.map) { return try SettingsLibrary.map(local.directory.map) }
-        progress.show("warning: no region map: using measured round trips and no prices; pass --map for costs")
-        let nodes = if let local { ClusterNodes(local.file, local.directory) } else { try await ClusterNodes.find(cluster, "compare") }
-        return try await RegionMeasurements.collect(nodes, for: "compare", patience: .seconds(10)).map(of: nodes.regions)
     }
 }

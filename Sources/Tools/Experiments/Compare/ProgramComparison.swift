@@ -86,25 +86,35 @@ struct ProgramComparison: Sendable {
         }
     }
 
-    /// A round's copies are made together, so they are equal even if the logs are inside the input directory.
-    private func fill(_ sites: [Site], in scratch: String) async throws {
-        guard let input = options.inputFolder else { return }
+    /// A round's copies are made together, so they are equal even if the logs are inside the input directory. Returns the traffic of the
+    /// first volume of all, which replicates the input for the others.
+    private func fill(_ sites: [Site], in scratch: String, _ meter: inout LinkMeter) async throws -> ProgramRuns.InputTraffic? {
+        guard let input = options.inputFolder else { return nil }
+        var traffic: ProgramRuns.InputTraffic?
         // Not the node that the measured mount uses, if the region has several.
         let place = try cluster.reversed.place(options.primary)
         for (index, site) in sites.enumerated() {
             progress.show("running the command, round \(site.round) of \(rounds): copying \(input) (\(index + 1) of \(sites.count))")
+            let before = site.round == 1 && index == 0 && cluster.hasMetrics ? try await meter.settled() : nil
             try await ProgramMount(cluster: cluster, place: place, filesystem: site.filesystem, path: "\(scratch)/input-\(index)")
                 .fill(from: input)
+            guard let before else { continue }
+            let links = LinkMeter.sent(from: before, to: try await meter.settled())
+            traffic = .init(wanBytes: links.reduce(0) { $0 + $1.bytes }, costUsd: LinkMeter.dollars(links, on: options.map))
         }
+        return traffic
     }
 
     private func measure(_ sites: [Site], in scratch: String) async throws -> Outcome {
         var meter = LinkMeter(cluster)
         var runs: [ProgramRuns.Run] = []
         var failure: Failure?
+        var inputTraffic: ProgramRuns.InputTraffic?
         for (index, site) in sites.enumerated() where failure == nil {
             progress.show("running the command, round \(site.round) of \(rounds)")
-            if index == 0 || sites[index - 1].round != site.round { try await fill(sites.filter { $0.round == site.round }, in: scratch) }
+            if index == 0 || sites[index - 1].round != site.round {
+                inputTraffic = try await fill(sites.filter { $0.round == site.round }, in: scratch, &meter) ?? inputTraffic
+            }
             let place = "on the \(site.filesystem.kind.noun) from \(site.region)"
             progress.show("running the command, round \(site.round) of \(rounds): \(place)")
             let mount = ProgramMount(
@@ -124,8 +134,9 @@ struct ProgramComparison: Sendable {
                 + "volume run (from \(sites[0].region)) pays for replicating them.",
         ]
         if meter.wasBusy { notes.append("The links between regions did not become idle, so the command's bytes and cost are approximate.") }
-        return Outcome(
-            program: ProgramRuns(command: command, input: options.inputFolder, repeatedRuns: runs), notes: notes, failure: failure)
+        var program = ProgramRuns(command: command, input: options.inputFolder, repeatedRuns: runs)
+        program.inputReplication = inputTraffic
+        return Outcome(program: program, notes: notes, failure: failure)
     }
 
     /// Also returns the last lines of the command's standard error.

@@ -37,12 +37,7 @@ package struct SimulatedComparisonJob: Sendable {
         if sweep == nil, let excess = DataLimits.excess(in: comparison) { throw CommandFailure.usage("compare", "", excess) }
         let work: @Sendable () async throws -> ComparisonReport
         if let text = sweep {
-            let run: SweepRun
-            do {
-                run = try SweepRun(comparison, map: map, plan: SweepPlan(text, map: map))
-            } catch {
-                throw CommandFailure.usage("compare", "--sweep", error.description)
-            }
+            let run = try job.sweep(text, of: comparison, map: map, hasRegions: regions != nil)
             work = { try await run.run { progress.show($0) } }
         } else if advise {
             let run = AdviceRun(comparison, clients: try mix(in: comparison.world.map, of: map))
@@ -71,13 +66,13 @@ package struct SimulatedComparisonJob: Sendable {
                 "compare", "--primary \(home)", "is not among the simulated regions \(names.joined(separator: ", "))",
                 hint: "name it in --regions")
         }
-        if regions == nil, whole.fileOrder != nil, names.count < whole.regions.count {
+        if regions == nil, sweep?.hasPrefix("regions=") != true, whole.fileOrder != nil, names.count < whole.regions.count {
             Terminal.error(
                 "using \(names.count) of the map's \(whole.regions.count) regions (\(names.joined(separator: ", "))); choose with --regions"
             )
         }
         let costs = try table()
-        let restricted = try whole.restricted(to: names)
+        let restricted = try ComparisonJob.unwrap(Result { try whole.restricted(to: names) })
         let placed = try job.workloads.placed(workloads, in: restricted.regions.map(\.id.name), home: home)
         var options = ComparisonOptions(workloads: placed, map: restricted, primary: RegionID(home), nonce: seed)
         if let input = job.input {

@@ -27,7 +27,7 @@ package struct WorkloadSelection: Sendable {
     package var isEmpty: Bool { hasCommand && names.isEmpty && trace == nil }
 
     /// The workloads and a map, or what is wrong with their names or files.
-    func settings(_ map: () async throws -> RegionMap) async throws -> ([Workload], RegionMap) {
+    func settings<Map>(_ map: () async throws -> Map) async throws -> ([Workload], Map) {
         do {
             let names = names.flatMap { $0 == "all" && !LocalFiles.exists($0) ? BuiltinFile.workloads.map(\.name) : [$0] }
             var workloads = names.isEmpty && (trace != nil || hasCommand) ? [] : try SettingsLibrary.workloads(names)
@@ -59,7 +59,8 @@ package struct WorkloadSelection: Sendable {
         }
     }
 
-    /// Puts the clients of a trace into these regions, and says where they are.
+    /// Puts the clients of a trace into these regions, and says where they are. Clients of one region run in each region in turn, unless
+    /// `--map-region` places them.
     func placed(_ workloads: [Workload], in regions: [String], home: String) throws -> [Workload] {
         let wished = try regionMoves.map { text in
             let halves = text.split(separator: "=", omittingEmptySubsequences: false).map { $0.trimmingCharacters(in: .whitespaces) }
@@ -71,6 +72,7 @@ package struct WorkloadSelection: Sendable {
         }
         return try workloads.map { workload in
             guard let recorded = workload.trace, let trace else { return workload }
+            if recorded.hasOneRegion, wished.isEmpty { return Workload(replaying: recorded, from: trace, everywhere: true) }
             let moves: [Trace.Move]
             do throws(Trace.MoveError) {
                 moves = try recorded.moves(to: ([home] + regions.filter { $0 != home }).map { RegionID($0) }, wished: wished)

@@ -21,6 +21,9 @@ package struct RunRecord: Sendable {
     let verdicts: [CheckVerdict]
     let measures: [Measure]
     let gossip: GossipFigures?
+    let stalls: [Stall]
+    /// A longer stall is an outage. In seconds; nil without clients.
+    let outageThreshold: Double?
 
     package init(_ result: RunResult, wall: Duration, repeatLine: String) {
         scenario = result.scenario
@@ -37,6 +40,8 @@ package struct RunRecord: Sendable {
         verdicts = result.verdicts
         measures = result.measures
         gossip = result.gossip
+        stalls = Stall.all(in: result.timeline)
+        outageThreshold = stalls.isEmpty ? nil : result.timeline.map { Double($0.outage) / 1e9 }
     }
 
     var text: String {
@@ -103,6 +108,10 @@ package struct RunRecord: Sendable {
                 $0.field("faults", statistics.faults)
                 $0.key("recovery_s")
                 if let recovery { $0.value(recovery) } else { $0.null() }
+                $0.key("outage_threshold_s")
+                if let outageThreshold { $0.value(outageThreshold) } else { $0.null() }
+                $0.key("stalls")
+                $0.array { for stall in stalls { write(stall, &$0) } }
                 $0.key("measures")
                 $0.array {
                     for measure in measures {
@@ -130,6 +139,18 @@ package struct RunRecord: Sendable {
                 $0.array { for violation in violations { $0.value(violation) } }
                 $0.field("repeat", repeatLine)
             }
+        }
+    }
+
+    private func write(_ stall: Stall, _ writer: inout JSONWriter) {
+        writer.object {
+            $0.field("kind", stall.kind.rawValue)
+            $0.field("region", stall.region)
+            $0.field("longest_s", stall.seconds)
+            $0.field("began_s", stall.began)
+            $0.field("outage", stall.isOutage)
+            $0.key("availability")
+            if let share = stall.availability { $0.value(share) } else { $0.null() }
         }
     }
 

@@ -20,6 +20,7 @@ final class SeedRunner: Sendable {
         var signal: String?
         var events: UInt64 = 0
         var coverage = CoverageTable()
+        var stalls = StallTable()
         var running: [UInt64: RunProgress] = [:]
         var told = ContinuousClock.now
     }
@@ -53,12 +54,16 @@ final class SeedRunner: Sendable {
         await runThreads { [self] lane in work(lane, traceFile) }
         try traceFile?.close()
         var end = state.withLock { $0 }
+        if end.results.count == 1, let (record, timeline) = end.shown {
+            end.stalls.failures = ScenarioRegionFailures(scenario: source.scenario(record.seed), timeline: timeline).find(
+                end: record.simulated)
+        }
         finish(end)
         if let folder = job.report {
             var page = page(end)
             if end.signal == nil { page = await planned(page, stop) }
             end.signal = state.withLock { $0.signal }
-            try SimulationReport(records: end.results, page: page).write(to: folder)
+            try SimulationReport(records: end.results, stalls: end.stalls, page: page).write(to: folder)
         }
         waiting.cancel()
         return end
@@ -124,7 +129,7 @@ final class SeedRunner: Sendable {
             CrashNotice.running("\(job.repeatLine(seed))", lane: lane)
             let start = ContinuousClock.now
             let sink: ((String) -> Void)? = seed == first ? traceFile.map { file in { file.write($0) } } : nil
-            let result = source.run(seed, mutant: job.mutant, keepsTimeline: job.report != nil, sink: sink) { self.show(seed, $0) }
+            let result = source.run(seed, mutant: job.mutant, keepsTimeline: !job.runsAllMutants, sink: sink) { self.show(seed, $0) }
             CrashNotice.running("", lane: lane)
             record(RunRecord(result, wall: ContinuousClock.now - start, repeatLine: job.repeatLine(seed)), result.timeline)
         }
@@ -164,6 +169,7 @@ final class SeedRunner: Sendable {
                 state.failed.append(record.seed)
                 if job.untilFailure { state.isStopped = true }
             }
+            state.stalls.add(record)
             if state.results.count < Self.kept { state.results.append(record) }
             guard let timeline else { return true }
             // Seeds end in any order; which one is shown does not depend on it.
@@ -184,6 +190,7 @@ final class SeedRunner: Sendable {
 
     private func finish(_ state: State) {
         Self.endProgress()
+        if !job.printsJSON { for line in state.stalls.lines { Terminal.line(line) } }
         guard count > 1 || state.isStopped, !job.runsAllMutants else { return }
         let wall = (ContinuousClock.now - began).seconds
         let simulated = state.results.reduce(0.0) { $0 + $1.simulated }

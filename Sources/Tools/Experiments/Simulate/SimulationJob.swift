@@ -1,6 +1,7 @@
 import Comparison
 import Console
 import Primitives
+import Reports
 package import Simulation
 import Workloads
 
@@ -78,6 +79,7 @@ package struct SimulationJob: Sendable {
             throw refuse("--storage \(storage.rawValue)", "\(mutant) requires --storage \(needed.rawValue)", "remove the option")
         }
         guard runsAllMutants else { return }
+        if source.isGossip { throw refuse("--mutants", "\(scenario) is a gossip-only scenario: it has no mutants", "remove the option") }
         let others = [("--mutant", mutant), ("--storage", storage?.rawValue), ("--trace", trace), ("--report", report)]
         for (option, value) in others where value != nil { throw refuse(option, "cannot be combined with --mutants", "remove the option") }
     }
@@ -96,6 +98,6 @@ package struct SimulationJob: Sendable {
         if let storage { words += ["--storage", storage.rawValue] }
         if let gossip, gossip != .full { words += ["--gossip", gossip.rawValue] }
         if let name = mutant { words += ["--mutant", name] }
-        return words.joined(separator: " ")
+        return ShellWords.line(words)
     }
 }

@@ -7,6 +7,7 @@ import Simulation
 /// `simulation.html`, which shows one of them in full.
 struct SimulationReport {
     let records: [RunRecord]
+    let stalls: StallTable
     let page: SimulationPageMaker?
 
     func write(to folder: String) throws {
@@ -38,6 +39,7 @@ struct SimulationReport {
                     + "| \(record.recovery.map(Show.figure) ?? "-") | \(record.violations.count) | \(record.undecided) | \(record.verdict) |"
             )
         }
+        lines += stalls.markdown
         for record in failed {
             lines += ["", "## Seed \(record.seed)", "", "    \(record.repeatLine)", ""]
             lines += record.violations.map { "- \($0)" }

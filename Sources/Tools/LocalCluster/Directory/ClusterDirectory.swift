@@ -8,7 +8,7 @@ package struct ClusterDirectory: Sendable {
     private var givenToken: String?
     private var isFallback = false
 
-    init(_ options: any ClusterSelection) {
+    package init(_ options: any ClusterSelection) {
         self.init(options.dataDirectory)
         givenToken = options.tokenFile
     }

@@ -4,7 +4,7 @@ import FileAPI
 package import PacketRouter
 import Primitives
 
-/// `cluster.json`: what a local cluster is, written once by `atoll up`.
+/// `cluster.json`: what a local cluster is, written by `atoll up`.
 package struct ClusterFile: Sendable {
     package struct Node: Sendable, Hashable {
         package var id: UInt64
@@ -45,6 +45,11 @@ package struct ClusterFile: Sendable {
     package var nodes: [Node]
     /// The number of the next node that is added: numbers of nodes that were removed are not used again.
     var nextNode: UInt64
+
+    /// Each pair of regions once.
+    package var regionPairs: [(String, String)] {
+        regions.indices.flatMap { index in regions[(index + 1)...].map { (regions[index], $0) } }
+    }
 
     func node(_ name: String) -> Node? { nodes.first { $0.name == name || "\($0.id)" == name || "n\($0.id)" == name } }
 

@@ -7,14 +7,16 @@ import Transport
 /// `cluster.json`, which is written last. They join the cluster when they start.
 struct ClusterGrower {
     let directory: ClusterDirectory
-    let file: ClusterFile
+    var file: ClusterFile
     /// How many in which region, in order.
     let added: [(region: String, count: Int)]
 
+    /// The regions of the grown cluster.
+    var regions: [String] { file.regions + added.map(\.region).filter { !file.regions.contains($0) } }
+
     func make() throws -> ClusterFile {
         var grown = file
-        for (region, count) in added where count > 0 && !grown.regions.contains(region) { grown.regions.append(region) }
-        if file.map != "none" { try ClusterMaker.check(try RegionMapFile.read(directory.map), grown.regions) }
+        grown.regions = regions
         let nodes = try plan()
         grown.nodes += nodes
         grown.nextNode += UInt64(nodes.count)
@@ -38,7 +40,6 @@ struct ClusterGrower {
     /// Names go on behind the highest of the region, so that no directory is used twice.
     private func plan() throws -> [ClusterFile.Node] {
         var addresses = try NodeAddresses(file.network, count: added.reduce(0) { $0 + $1.count })
-        let regions = file.regions + added.map(\.region).filter { !file.regions.contains($0) }
         var nodes: [ClusterFile.Node] = []
         for (region, count) in added {
             var number = 0

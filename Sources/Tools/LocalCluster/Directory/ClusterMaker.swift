@@ -27,7 +27,7 @@ package struct ClusterMaker {
         self.network = network
     }
 
-    /// Whether the regions are in the map.
+    /// Checks that the map has the regions and their links.
     func check() throws { _ = try checkedMap() }
 
     private func checkedMap() throws -> RegionMap? {
@@ -69,7 +69,7 @@ package struct ClusterMaker {
 
     static func check(_ map: RegionMap, _ regions: [String]) throws {
         do {
-            for region in regions { _ = try map.region(named: region) }
+            _ = try map.restricted(to: regions)
         } catch {
             throw CommandFailure.usage("up", "--regions", error.description)
         }

@@ -12,6 +12,8 @@ package struct ClusterRequest: Sendable {
     private let map: String?
     private let network: NetworkKind?
     package var objectStores = ObjectStoreRequest()
+    /// Called once an existing cluster has the requested map.
+    package var onMapChange: @Sendable (MapChange) -> Void = { _ in }
 
     package init(regions: String?, nodesPerRegion: Int?, map: String?, network: NetworkKind?) {
         self.regions = regions
@@ -30,16 +32,39 @@ package struct ClusterRequest: Sendable {
         try LocalFiles.makeDirectory(directory.path, mode: 0o700)
     }
 
-    /// Creates the cluster's files, or adds those of missing nodes. The caller holds the directory's lock.
+    /// Creates the cluster's files, or brings an existing cluster in line with the request. The caller holds the directory's lock.
     func apply(to directory: ClusterDirectory) async throws -> ClusterFile {
-        let file = try await addNodes(to: directory)
+        let file = if let known = try existing(directory) { try await change(known, directory) } else { try create(directory) }
         try objectStores.apply(to: file, in: directory)
         return file
     }
 
-    private func addNodes(to directory: ClusterDirectory) async throws -> ClusterFile {
-        guard let known = try existing(directory) else { return try maker(directory).make() }
-        guard let grown = try growth(of: known, directory)?.make() else { return known }
+    private func create(_ directory: ClusterDirectory) throws -> ClusterFile {
+        let file = try maker(directory).make()
+        if regions == nil, let map = try RegionMapFile.current(file, directory), map.hasGaps {
+            Terminal.error(
+                "note: the map has gaps; using \(file.regions.count) of its \(map.regions.count) regions "
+                    + "(\(file.regions.joined(separator: ", "))); choose with --regions")
+        }
+        return file
+    }
+
+    /// Validates the whole request, then changes the map and adds the missing nodes.
+    private func change(_ known: ClusterFile, _ directory: ClusterDirectory) async throws -> ClusterFile {
+        let grower = try growth(of: known, directory)
+        let regions = grower?.regions ?? known.regions
+        try objectStores.check(known, regions: regions, in: directory)
+        var file = known
+        if let map {
+            let change = try MapChange(to: map == "none" ? nil : RegionMapFile.text(map, "up"), regions: regions, known, directory, "up")
+            file = try await change.apply()
+            onMapChange(change)
+        } else if grower != nil, let current = try RegionMapFile.current(known, directory) {
+            try ClusterMaker.check(current, regions)
+        }
+        guard var grower else { return file }
+        grower.file = file
+        let grown = try grower.make()
         // Running nodes need the link rules of new regions.
         try await LinkFaults.set(try LinkFaults.read(directory), grown, directory, "up")
         return grown
@@ -51,9 +76,6 @@ package struct ClusterRequest: Sendable {
         let hint = "use another --data-dir, or omit the option"
         if let network, network.rawValue != file.network.name {
             throw CommandFailure.usage("up", directory.path, "the cluster here has the network \(file.network.name)", hint: hint)
-        }
-        if let map, map == "none" ? file.map != "none" : !RegionMapFile.isPath(map) && map != file.map {
-            throw CommandFailure.usage("up", directory.path, "the cluster here has the map \(file.map)", hint: hint)
         }
         return file
     }

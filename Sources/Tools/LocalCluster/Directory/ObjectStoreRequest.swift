@@ -70,16 +70,41 @@ package struct ObjectStoreRequest: Sendable {
             "up", "--object-store", "unknown region '\(unknown)'", hint: "the cluster has \(regions.joined(separator: ", "))")
     }
 
+    /// Checks that the request can take effect on an existing cluster that grows to `regions`.
+    func check(_ file: ClusterFile, regions: [String], in directory: ClusterDirectory) throws {
+        try check(regions: regions)
+        let stored = try Self.stored(in: directory)
+        if let common = wanted[Self.everyRegion], common != stored[Self.everyRegion], regions.contains(where: { wanted[$0] == nil }),
+            regions.allSatisfy({ (wanted[$0] ?? stored[$0]) != nil })
+        {
+            throw CommandFailure.usage("up", "--object-store", "every region already has its own bucket", hint: "omit the option")
+        }
+        _ = try configurations(of: file, with: stored.merging(wanted) { $1 }, in: directory)
+    }
+
     /// Adds `object_store` to the configurations that lack it. The caller holds the directory's lock.
     func apply(to file: ClusterFile, in directory: ClusterDirectory) throws {
-        try check(regions: file.regions)
-        let path = "\(directory.path)/object-stores.yaml"
-        var known: [String: ObjectStoreSettings] = [:]
-        if LocalFiles.exists(path) { known = try Self.decode(path) }
-        known.merge(wanted) { $1 }
+        let known = try Self.stored(in: directory).merging(wanted) { $1 }
+        let changes = try configurations(of: file, with: known, in: directory)
+        for (region, settings) in wanted where settings.credentialsFile != nil {
+            let text = try BucketCredentials.load(file: nil).fileText
+            try LocalFiles.write(text, to: "\(directory.path)/\(Self.credentialsName(region))", secret: true)
+        }
+        if !wanted.isEmpty { try LocalFiles.write(Self.encode(known), to: Self.path(in: directory)) }
+        for change in changes { try LocalFiles.write(change.text, to: change.path) }
+    }
+
+    private static func path(in directory: ClusterDirectory) -> String { "\(directory.path)/object-stores.yaml" }
+
+    private static func stored(in directory: ClusterDirectory) throws -> [String: ObjectStoreSettings] {
+        LocalFiles.exists(path(in: directory)) ? try decode(path(in: directory)) : [:]
+    }
+
+    /// The new text of each configuration that lacks `object_store`.
+    private func configurations(of file: ClusterFile, with known: [String: ObjectStoreSettings], in directory: ClusterDirectory) throws
+        -> [(path: String, text: String)]
+    {
         var changes: [(path: String, text: String)] = []
-        let encoder = YAMLEncoder()
-        encoder.options.sortKeys = true
         for node in file.nodes {
             let key = known[node.region] == nil ? Self.everyRegion : node.region
             guard let settings = known[key] else { continue }
@@ -95,14 +120,15 @@ package struct ObjectStoreRequest: Sendable {
             guard directory.state(of: node) == .gone else {
                 throw CommandFailure.usage("up", "--object-store", "node \(node.name) is running", hint: "run `atoll down` first")
             }
-            changes.append((configuration, try LocalFiles.text(configuration) + "\n" + encoder.encode(["object_store": settings])))
+            changes.append((configuration, try LocalFiles.text(configuration) + "\n" + Self.encode(["object_store": settings])))
         }
-        for (region, settings) in wanted where settings.credentialsFile != nil {
-            let text = try BucketCredentials.load(file: nil).fileText
-            try LocalFiles.write(text, to: "\(directory.path)/\(Self.credentialsName(region))", secret: true)
-        }
-        if !wanted.isEmpty { try LocalFiles.write(encoder.encode(known), to: path) }
-        for change in changes { try LocalFiles.write(change.text, to: change.path) }
+        return changes
+    }
+
+    private static func encode(_ settings: [String: ObjectStoreSettings]) throws -> String {
+        let encoder = YAMLEncoder()
+        encoder.options.sortKeys = true
+        return try encoder.encode(settings)
     }
 
     private static func decode<Value: Decodable>(_ path: String) throws -> Value {

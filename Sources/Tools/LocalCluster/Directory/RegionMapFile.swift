@@ -37,6 +37,16 @@ package enum RegionMapFile {
         RegionMapSource.isPath(name) ? RegionChoice.regions(of: try file(name, operation).map) : RegionChoice.standard
     }
 
+    /// The map of an existing cluster, with a link for each pair of its regions. Nil for `none`.
+    package static func current(_ file: ClusterFile, _ directory: ClusterDirectory) throws -> RegionMap? {
+        guard file.map != "none" else { return nil }
+        let hint = "restore it with `\(directory.upCommand) --map FILE`"
+        guard LocalFiles.exists(directory.map) else { throw CommandFailure("read", directory.map, "no such file", hint: hint) }
+        let map = try read(directory.map)
+        do { _ = try map.restricted(to: file.regions) } catch { throw CommandFailure("read", directory.map, error.description) }
+        return map
+    }
+
     /// Validated here, so that errors name the user's file.
     private static func file(_ path: String, _ operation: String) throws -> (map: RegionMap, yaml: String) {
         guard LocalFiles.exists(path) else { throw CommandFailure.usage(operation, "--map \(path)", "no such file") }
@@ -47,8 +57,6 @@ package enum RegionMapFile {
             throw CommandFailure.usage(operation, "--map", "\(error)")
         }
     }
-
-    static func isPath(_ name: String) -> Bool { RegionMapSource.isPath(name) }
 
     package static func parse(_ text: String, name: String) throws -> RegionMap {
         do throws(SettingsError) {

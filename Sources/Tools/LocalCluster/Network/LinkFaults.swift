@@ -13,7 +13,7 @@ package enum LinkFaults {
         package var kind: String
         package var places: [String]
         package var roundTripMilliseconds: Double
-        var loss: Double
+        package var loss: Double
 
         package init(kind: String, places: [String], roundTripMilliseconds: Double = 0, loss: Double = 0) {
             self.kind = kind
@@ -46,7 +46,8 @@ package enum LinkFaults {
             case "partition": "\(places[0]) and \(places[1]) are cut off from each other"
             case "isolate": "\(places[0]) is cut off from all other regions"
             default:
-                "\(places[0])–\(places[1]) has \(roundTripMilliseconds) ms added round-trip time and \(loss * 100) % packet loss each way"
+                "\(places[0])–\(places[1]) has \(roundTripMilliseconds) ms added round-trip time and "
+                    + "\((loss * 1e10).rounded() / 1e8) % packet loss each way"
             }
         }
     }
@@ -83,7 +84,7 @@ package enum LinkFaults {
     }
 
     /// What can not be told to the nodes must not be written either. A router takes no token.
-    private static func requireToken(_ file: ClusterFile, _ directory: ClusterDirectory, _ operation: String) async throws {
+    static func requireToken(_ file: ClusterFile, _ directory: ClusterDirectory, _ operation: String) async throws {
         guard file.network == .loopback else { return }
         let nodes = ClusterNodes(file, directory)
         let asked = await nodes.poll { client in try await client.status() }
@@ -94,8 +95,7 @@ package enum LinkFaults {
     /// paused or dead) reads the rules when it starts.
     package static func set(_ faults: [Fault], _ file: ClusterFile, _ directory: ClusterDirectory, _ operation: String) async throws {
         try await requireToken(file, directory, operation)
-        let map = LocalFiles.exists(directory.map) && file.map != "none" ? try RegionMapFile.read(directory.map) : nil
-        var rules = RegionMapFile.rules(map, file)
+        var rules = RegionMapFile.rules(try RegionMapFile.current(file, directory), file)
         for fault in faults { fault.apply(to: &rules) }
         let bytes = rules.xdrBytes
         try LocalFiles.write(JSONWriter.text { writer in writer.object { $0.field("faults", faults) } } + "\n", to: directory.faults)

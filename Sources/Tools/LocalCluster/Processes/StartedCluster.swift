@@ -24,7 +24,17 @@ package struct StartedCluster: Sendable {
     private static func launch(_ file: ClusterFile, _ directory: ClusterDirectory, _ leash: NodeLauncher.Leash, _ stop: StopRequest)
         async throws -> StartedCluster
     {
-        var launcher = try NodeLauncher(directory: directory, leash: leash)
+        let holder = ReadyFile.read(directory.holder)?.process
+        if leash == .none, let holder, holder.state != .gone {
+            Terminal.error(
+                "warning: --detach cannot detach this cluster: it stops with the `atoll up` that runs in the foreground "
+                    + "(process \(holder.pid)); stop that first")
+        }
+        // A command that starts nothing, such as a change of the map, must not take the leash from an `up` in the foreground.
+        let isRunning =
+            file.nodes.allSatisfy { directory.state(of: $0) != .gone }
+            && (file.network == .loopback || LiveNetwork.running(directory) != nil)
+        var launcher = try NodeLauncher(directory: directory, leash: isRunning && leash == .hold ? .join : leash)
         var children: [NodeLauncher.Child] = []
         var failed: [CommandFailure] = []
         do {

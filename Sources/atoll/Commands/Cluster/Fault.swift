@@ -45,18 +45,21 @@ struct FaultSlow: AsyncParsableCommand {
     @Argument(help: "Second region.") var b: String
     @Option(help: "Added round-trip time in milliseconds, 0 to 10,000.")
     var rtt: Double = 0
-    @Option(help: "Packet loss probability in each direction, 0 to 1.")
-    var loss: Double = 0
+    @Option(help: "Packet loss in each direction: a percentage such as 1%, or a probability from 0 to 1.")
+    var loss = "0"
     @OptionGroup var cluster: ClusterOptions
+
+    private var probability: Double { (loss.hasSuffix("%") ? Double(loss.dropLast()).map { $0 / 100 } : Double(loss)) ?? .nan }
 
     func validate() throws {
         guard (0...10_000).contains(rtt) else { throw ValidationError("--rtt must be 0 to 10,000 milliseconds") }
-        guard (0...1).contains(loss) else { throw ValidationError("--loss must be 0 to 1") }
-        guard rtt > 0 || loss > 0 else { throw ValidationError("specify --rtt or --loss") }
+        guard (0...1).contains(probability) else { throw ValidationError("--loss must be 0 to 1, or 0% to 100%") }
+        guard rtt > 0 || probability > 0 else { throw ValidationError("specify --rtt or --loss") }
     }
 
     func run() async throws {
-        try await Fault.inject(.init(kind: "slow", places: [a, b], roundTripMilliseconds: rtt, loss: loss), cluster, "fault slow")
+        if Double(loss) == 1 { Terminal.error("warning: --loss \(loss) drops every packet; for one percent, use --loss 1%") }
+        try await Fault.inject(.init(kind: "slow", places: [a, b], roundTripMilliseconds: rtt, loss: probability), cluster, "fault slow")
     }
 }
 

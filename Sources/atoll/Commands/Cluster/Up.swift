@@ -17,6 +17,7 @@ struct Up: AsyncParsableCommand {
             Examples:
               atoll up --detach
               atoll up --regions us-east-1,eu-west-1 --nodes-per-region 3
+              atoll up --map pings.csv
             """)
 
     @Option(help: "Comma-separated regions (default us-east-1,eu-west-1,ap-northeast-1, or a map file's first three).")
@@ -25,7 +26,7 @@ struct Up: AsyncParsableCommand {
     @Option(name: .customLong("nodes-per-region"), help: "Nodes per region, 1 to 9 (default 1).")
     var nodesPerRegion: Int?
 
-    @Option(help: "Region map for link shaping: a name, a YAML or CSV file, or none (default aws).")
+    @Option(help: "Region map for link shaping: a name, a YAML file, a table, or none (default aws). Also changes a running cluster.")
     var map: String?
 
     @Option(help: "Network mode: loopback (default; nodes shape the links) or namespaces (one network namespace per region; needs root).")
@@ -53,6 +54,9 @@ struct Up: AsyncParsableCommand {
         let directory = ClusterDirectory(cluster.dataDirectory, isCreating: true)
         var request = ClusterRequest(regions: regions, nodesPerRegion: nodesPerRegion, map: map, network: network)
         request.objectStores = try ObjectStoreRequest(objectStore, cache: objectCache, keyFile: objectKeyFile)
+        request.onMapChange = { [isJSON = output.json] change in
+            for line in change.summary.map(Terminal.escaped) { if isJSON { Terminal.error(line) } else { Terminal.line(line) } }
+        }
         let began = ContinuousClock.now
         // From here on a signal is a wish: whatever was started is ended first.
         let stop = StopRequest()

@@ -22,6 +22,7 @@ struct Compare: AsyncParsableCommand {
               atoll compare
               atoll compare --input ./project -- make
               atoll compare --simulated --map azure -w small-files
+              atoll compare --writes us-east-1=20GB/day --reads eu-west-1=100/day
             """)
 
     @OptionGroup var cluster: EndpointOptions
@@ -37,13 +38,17 @@ struct Compare: AsyncParsableCommand {
         name: [.customShort("w"), .long], help: "Workload name, file, or all; repeatable (default: all, or none with a command or --trace)."
     )
     var workload: [String] = []
-    @Option(help: "Replay a recorded trace (JSON Lines; see docs/reference/workloads.md). Only workloads named with --workload also run.")
+    @Option(
+        help: """
+            Replay a recorded trace (JSON Lines; see docs/reference/workloads.md). A trace of one region runs from every region. Only \
+            workloads named with --workload also run.
+            """)
     var trace: String?
     @Option(
         name: .customLong("map-region"),
         help: """
-            With --trace: REGION=REGION maps a region of the trace to one of the cluster; repeatable. By default, matching regions map \
-            to themselves and the others take the remaining regions in order.
+            With --trace: REGION=REGION replays a region of the trace in one region of the cluster; repeatable. Other regions that \
+            match map to themselves, and the rest take the remaining regions in order.
             """)
     var mapRegion: [String] = []
     @Option(help: "Record the clients' operations on the network file system to this trace file. Needs a running cluster.")
@@ -58,14 +63,14 @@ struct Compare: AsyncParsableCommand {
     var input: String?
     @Option(help: "Primary region (default: the trace's home, the first region, or the region of --endpoint).")
     var primary: String?
-    @Option(help: "Region map (default: the cluster's map; aws when simulated).")
+    @Option(help: "Region map to simulate (default aws). On a running cluster it supplies only prices; `atoll up --map` changes links.")
     var map: String?
     @Option(
         help: """
-            Time after which a live run applies each workload's limits, 10 to 86400 s. Every operation runs at least once per \
+            Time after which a live run applies each workload's limits, 10 to 86400 s (default 240). Every operation runs at least once per \
             repetition, so the run may take longer. Excludes a command, faults and the cost measurements of --both.
             """)
-    var seconds = 240
+    var seconds: Int?
     @Option(name: .customLong("fault-seconds"), help: "Duration of each fault, 1 to 60 s (default 10).")
     var faultSeconds: Int?
     @Flag(
@@ -82,11 +87,12 @@ struct Compare: AsyncParsableCommand {
     var volume: String?
     @Flag(help: "Keep the temporary file systems afterwards.")
     var keep = false
-    @Flag(help: "Run workloads with a model of Linux's NFS client instead of mounts (the default without FUSE).")
+    @Flag(help: "Use a model of Linux's NFS client instead of real or modelled FUSE mounts.")
     var modelledClient = false
     @Option(help: "Runs of the command on each kind from each region, 1 to 20 (default 3).")
     var runs: Int?
     @OptionGroup(title: "Simulated") var planning: PlanningOptions
+    @OptionGroup(title: "Monthly bill") var bill: BillOptions
     @Flag(help: "Print every table and progress message instead of the summary.")
     var verbose = false
     @OptionGroup var output: OutputOptions
@@ -98,7 +104,9 @@ struct Compare: AsyncParsableCommand {
     }
 
     func validate() throws {
-        guard (10...86_400).contains(seconds) else { throw ValidationError("--seconds \(seconds): give 10 to 86400") }
+        try bill.check(refusing: unusedByBill)
+        if bill.writes != nil { return try planning.check() }
+        if let seconds, !(10...86_400).contains(seconds) { throw ValidationError("--seconds \(seconds): give 10 to 86400") }
         if let faultSeconds {
             guard (1...60).contains(faultSeconds) else { throw ValidationError("--fault-seconds \(faultSeconds): give 1 to 60") }
             if noFaults { throw ValidationError("--fault-seconds and --no-faults exclude each other") }
@@ -137,9 +145,11 @@ struct Compare: AsyncParsableCommand {
             throw ValidationError("\(option.name) applies to workloads, not to a command; add --workload or remove it")
         }
         try planning.check()
+        try refuseUnusedOptions()
     }
 
     func run() async throws {
+        if let job = bill.applied(to: job, planning) { return try await job.run() }
         if simulated { try await planning.applied(to: job).run() } else { try await liveJob.run() }
     }
 
@@ -152,7 +162,7 @@ struct Compare: AsyncParsableCommand {
     }
 
     var liveJob: LiveComparisonJob {
-        var live = LiveComparisonJob(job, cluster: cluster, environment: scope.name, budget: .seconds(seconds))
+        var live = LiveComparisonJob(job, cluster: cluster, environment: scope.name, budget: .seconds(seconds ?? 240))
         live.command = command
         live.runs = runs ?? live.runs
         live.predicts = both

@@ -23,10 +23,12 @@ struct Demo: AsyncParsableCommand {
 
     func run() async throws {
         guard (1...9).contains(nodesPerRegion) else { throw ValidationError("--nodes-per-region takes 1 to 9") }
-        var compare = try Compare.parse(["--report=\(report)", "--seconds=\(seconds)"] + compareOptions)
+        var compare = try Compare.parse(["--report=\(report)"] + compareOptions)
+        guard (10...86_400).contains(seconds) else { throw ValidationError("--seconds \(seconds): give 10 to 86400") }
+        compare.seconds = compare.seconds ?? seconds
         let (cluster, scope) = (compare.cluster, compare.scope)
         let others: [String?] = [cluster.dataDirectory, cluster.endpoint, cluster.tokenFile, cluster.caFile, scope.env, scope.workspace]
-        guard others.allSatisfy({ $0 == nil }), compare.map == nil, !compare.simulated, !compare.keep else {
+        guard others.allSatisfy({ $0 == nil }), compare.map == nil, !compare.simulated, !compare.keep, compare.bill.writes == nil else {
             throw ValidationError("the demo uses its own temporary cluster and map; to choose, keep or simulate one, use `atoll compare`")
         }
         if compare.workload.isEmpty, compare.trace == nil, compare.command.isEmpty { compare.workload = DemoJob.workloads }

@@ -12,8 +12,12 @@ struct PlanningOptions: ParsableArguments {
     @Option(help: "Use the local call costs measured in this report.json from --both instead of the built-in table.")
     var costs: String?
 
-    @Option(help: "Run once for each value: home=REGION,…, regions=3,5,7, rtt=0.5,1,2 (factors) or file-size=64KiB,1MiB,16MiB.")
-    var sweep: String?
+    @Option(
+        help: """
+            Vary one parameter: rtt=20ms,100ms (to the farthest region) or rtt=0.5x,2x (factors), bandwidth=100Mbit,1Gbit, \
+            reads-per-write=1,10,100, file-size=64KiB,16MiB, regions=3,5 or home=REGION,….
+            """)
+    var sweep: [String] = []
     @Flag(
         help: """
             Recommend a volume layout for the clients: home region, voters, leader placement, replication topology and price per GB. The \
@@ -31,7 +35,7 @@ struct PlanningOptions: ParsableArguments {
         if nodesPerRegion != nil { return "--nodes-per-region" }
         if seed != nil { return "--seed" }
         if costs != nil { return "--costs" }
-        if sweep != nil { return "--sweep" }
+        if !sweep.isEmpty { return "--sweep" }
         if advise { return "--advise" }
         if clients != nil { return "--clients" }
         if writeSize != nil { return "--write-size" }
@@ -39,7 +43,8 @@ struct PlanningOptions: ParsableArguments {
     }
 
     func check() throws {
-        if sweep != nil, advise { throw ValidationError("--sweep and --advise exclude each other") }
+        if sweep.count > 1 { throw ValidationError("--sweep \(sweep[1]): a run has one sweep; run the command once for each") }
+        if !sweep.isEmpty, advise { throw ValidationError("--sweep and --advise exclude each other") }
         if clients != nil, !advise { throw ValidationError("--clients needs --advise") }
         if writeSize != nil, !advise { throw ValidationError("--write-size needs --advise") }
         if let nodesPerRegion, !(1...9).contains(nodesPerRegion) {
@@ -51,7 +56,7 @@ struct PlanningOptions: ParsableArguments {
         var simulation = SimulatedComparisonJob(job, seed: seed ?? 1, nodesPerRegion: nodesPerRegion ?? 1)
         simulation.regions = regions
         simulation.costs = costs
-        simulation.sweep = sweep
+        simulation.sweep = sweep.first
         simulation.advise = advise
         simulation.clients = clients
         simulation.writeSize = writeSize

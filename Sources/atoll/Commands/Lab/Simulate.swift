@@ -23,11 +23,11 @@ struct Simulate: AsyncParsableCommand {
 
     @Argument(help: "Scenario name or file, `swarm`, `storage` or `hashes`.")
     var scenario: String
-    @Option(parsing: .unconditional, help: "First seed, 0 to 2^63-1.", transform: Seed.parse)
-    var seed: UInt64 = 1
-    @Option(help: "Number of consecutive seeds to run.")
-    var seeds = 1
-    @Option(help: "Number of parallel runs (default: the number of CPUs).")
+    @Option(parsing: .unconditional, help: "First seed, 0 to 2^63-1 (default 1).", transform: Seed.parse)
+    var seed: UInt64? = nil
+    @Option(help: "Number of consecutive seeds to run (default 1).")
+    var seeds: Int?
+    @Option(help: "Maximum number of parallel runs (default: the number of CPUs).")
     var jobs: Int?
     @Option(help: "Region map for `swarm` (default aws). Other scenarios specify their own.")
     var map: String?
@@ -40,7 +40,7 @@ struct Simulate: AsyncParsableCommand {
     @Option(
         help: "Protocol for gossip-only scenarios: full (default), without-lifeguard, or bare (SWIM with a fixed suspicion timeout).")
     var gossip: GossipProtocol?
-    @Flag(help: "Stop at the first seed that fails.")
+    @Flag(help: "With --seeds: stop at the first seed that fails.")
     var untilFailure = false
     @Option(help: "With `hashes`: the hash file (default \(HashCheck.usualPath)).")
     var hashes: String?
@@ -53,6 +53,7 @@ struct Simulate: AsyncParsableCommand {
     @OptionGroup var output: OutputOptions
 
     func validate() throws {
+        let (seed, seeds) = (seed ?? 1, seeds ?? 1)
         guard (1...10_000_000).contains(seeds) else { throw ValidationError("--seeds \(seeds): expected 1 to 10000000") }
         guard Seed.range.contains(seed + UInt64(seeds - 1)) else {
             throw ValidationError("--seed \(seed) --seeds \(seeds): the last seed is too large")
@@ -68,7 +69,10 @@ struct Simulate: AsyncParsableCommand {
         for (option, isGiven) in [("--hashes", hashes != nil), ("--record", record)] where isGiven {
             throw CommandFailure.usage("simulate", option, "applies only to `atoll simulate hashes`", hint: "remove the option")
         }
-        var job = SimulationJob(scenario: scenario, seed: seed, seeds: seeds, jobs: parallelRuns)
+        if untilFailure, seeds == nil {
+            throw CommandFailure.usage("simulate", "--until-failure", "only one seed would run", hint: "add --seeds, such as --seeds 1000")
+        }
+        var job = SimulationJob(scenario: scenario, seed: seed ?? 1, seeds: seeds ?? 1, jobs: parallelRuns)
         job.map = map
         job.storage = storage.flatMap { WorldOptions.StorageKind(rawValue: $0) }
         job.gossip = gossip
@@ -87,10 +91,14 @@ struct Simulate: AsyncParsableCommand {
         let others: [(String, Bool)] = [
             ("--map", map != nil), ("--storage", storage != nil), ("--report", report != nil), ("--trace", trace != nil),
             ("--gossip", gossip != nil), ("--until-failure", untilFailure), ("--mutant", mutant != nil), ("--mutants", mutants),
-            ("--seed", seed != 1), ("--seeds", seeds != 1),
+            ("--seed", seed != nil), ("--seeds", seeds != nil),
         ]
         for (option, isGiven) in others where isGiven {
             throw CommandFailure.usage("simulate", option, "the hash file specifies the runs", hint: "remove the option")
+        }
+        if output.json {
+            throw CommandFailure.usage(
+                "simulate", "--json", "`hashes` has no JSON output", hint: "remove the option, and use the exit code")
         }
         try await HashCheck(path: hashes ?? HashCheck.usualPath, records: record, jobs: parallelRuns).run()
     }

@@ -1,0 +1,55 @@
+// A report with a bill shows nothing else: no workloads were run for it.
+extension TerminalReport {
+    /// There is no final line break. Commands are not wrapped, so that they can be copied.
+    func page(_ bill: Bill, reportPath: String?) -> String {
+        var out = wrap(Bill.provenance, indent: 0) + wrap(bill.load, indent: 0) + "\n"
+        out += wrap(bill.recommendation, indent: 0) + wrap(bill.reason, indent: 0)
+        out += "  \(PlainText.line(bill[bill.recommended]?.command ?? ""))\n\n" + bill.table.text(indent: 2) + "\n"
+        if !bill.warnings.isEmpty { out += bill.warnings.map { wrap("Warning: \($0)", indent: 0) }.joined() + "\n" }
+        if !bill.breakEven.isEmpty { out += bill.breakEvenTitle + "\n" + list(bill.breakEvenSentences) + "\n" }
+        out += "Assumptions\n" + list(bill.conditions) + "\n"
+        if let reportPath { out += wrap("Report: \(reportPath)", indent: 0) }
+        return out + repetition
+    }
+}
+
+extension MarkdownReport {
+    func page(_ bill: Bill) -> String {
+        var out = Bill.provenance + "\n" + heading("Monthly bill", level: 1) + paragraph(bill.load)
+        out += "\n**\(PlainText.markdownBlock(bill.recommendation))** \(PlainText.markdown(bill.reason))\n"
+        out += commandBlock(bill[bill.recommended]?.command ?? "") + "\n" + bill.table.markdown()
+        if !bill.warnings.isEmpty { out += heading("Warnings") + list(bill.warnings) }
+        if !bill.breakEven.isEmpty { out += heading(bill.breakEvenTitle) + list(bill.breakEvenSentences) }
+        out += heading("Assumptions") + list(bill.conditions) + heading("Commands")
+        for layout in bill.layouts { out += paragraph("The \(layout.kind.title):") + commandBlock(layout.command) }
+        return out
+    }
+
+    /// An indented code block, which no character of the command can end.
+    func commandBlock(_ command: String) -> String { "\n    \(PlainText.line(command))\n" }
+}
+
+extension HTMLReport {
+    func page(_ bill: Bill) -> String {
+        func section(_ id: String, _ title: String, _ items: [String]) -> String {
+            guard !items.isEmpty else { return "" }
+            return "<section id=\"\(id)\"><h2>\(escape(title))</h2>\n<ul class=\"numbers\">\n"
+                + items.map { "<li>\($0)</li>\n" }.joined() + "</ul></section>\n"
+        }
+        let rows = bill.table
+        let head = """
+            <header><p class="masthead"><span id="provenance">\(Bill.provenance)</span>
+            <span><b>atoll compare</b> · \(escape(String(report.created.prefix(10))))</span></p>
+            <h1>Monthly bill</h1></header>
+            <section id="bill"><p>\(escape(bill.load))</p>
+            <p class="answer"><b>\(escape(bill.recommendation))</b> \(escape(bill.reason))</p>
+            <p class="formula"><code>\(escape(bill[bill.recommended]?.command ?? ""))</code></p>
+            \(bill.warnings.map { "<p class=\"alert\">\(escape($0))</p>\n" }.joined())\
+            \(table(zip(rows.header, rows.alignments).map { ($0, $1 == .left) }, rows.rows))</section>
+
+            """
+        return head + section("break-even", bill.breakEvenTitle, bill.breakEvenSentences.map(escape))
+            + section("assumptions", "Assumptions", bill.conditions.map(escape))
+            + section("commands", "Commands", bill.layouts.map { "The \($0.kind.title): <code>\(escape($0.command))</code>" })
+    }
+}

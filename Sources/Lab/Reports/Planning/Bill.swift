@@ -1,0 +1,152 @@
+/// The monthly cost and waiting time of given writes and reads, for each layout. Counts, bytes and dollars are per month of 30 days.
+package struct Bill: Codable, Sendable, Equatable {
+    /// Writes or reads of one size from one region.
+    package struct Load: Codable, Sendable, Equatable {
+        package var region: String
+        package var bytes: UInt64
+        package var perMonth: Double
+        package init(region: String, bytes: UInt64, perMonth: Double) {
+            self.region = region
+            self.bytes = bytes
+            self.perMonth = perMonth
+        }
+    }
+
+    package enum Kind: String, Codable, Sendable {
+        case nfs, replicated
+        case onDemand = "on-demand"
+    }
+
+    package struct Traffic: Codable, Sendable, Equatable {
+        package var from: String
+        package var to: String
+        package var bytes: Double
+        package var usd: Double
+        package init(from: String, to: String, bytes: Double, usd: Double) {
+            self.from = from
+            self.to = to
+            self.bytes = bytes
+            self.usd = usd
+        }
+    }
+
+    package struct Cost: Codable, Sendable, Equatable {
+        /// All durable copies, including history.
+        package var storedBytes: Double
+        /// Disk space for the read caches of on-demand regions.
+        package var cacheBytes: Double
+        package var storageUsd: Double
+        package var traffic: [Traffic]
+        package var trafficBytes: Double
+        package var trafficUsd: Double
+        package var totalUsd: Double
+        package init(storedBytes: Double, cacheBytes: Double, storageUsd: Double, traffic: [Traffic]) {
+            self.storedBytes = storedBytes
+            self.cacheBytes = cacheBytes
+            self.storageUsd = storageUsd
+            self.traffic = traffic
+            trafficBytes = traffic.reduce(0) { $0 + $1.bytes }
+            trafficUsd = traffic.reduce(0) { $0 + $1.usd }
+            totalUsd = storageUsd + trafficUsd
+        }
+    }
+
+    package struct WriteTime: Codable, Sendable, Equatable {
+        package var region: String
+        /// From the start of the write until it is acknowledged.
+        package var durableMs: Double
+        /// From the start of the write until every region that stores the data has it.
+        package var replicatedMs: Double
+        package init(region: String, durableMs: Double, replicatedMs: Double) {
+            self.region = region
+            self.durableMs = durableMs
+            self.replicatedMs = replicatedMs
+        }
+    }
+
+    package struct ReadTime: Codable, Sendable, Equatable {
+        package var region: String
+        /// The region's first read of new data.
+        package var firstMs: Double
+        package var laterMs: Double
+        package init(region: String, firstMs: Double, laterMs: Double) {
+            self.region = region
+            self.firstMs = firstMs
+            self.laterMs = laterMs
+        }
+    }
+
+    package struct Waiting: Codable, Sendable, Equatable {
+        package var writes: [WriteTime]
+        package var reads: [ReadTime]
+        /// The sum over all writes and reads.
+        package var hours: Double
+        package init(writes: [WriteTime], reads: [ReadTime], hours: Double) {
+            self.writes = writes
+            self.reads = reads
+            self.hours = hours
+        }
+    }
+
+    package struct Layout: Codable, Sendable, Equatable {
+        package var kind: Kind
+        /// The regions with durable copies, the primary or home region first.
+        package var storedIn: [String]
+        package var onDemandIn: [String]
+        /// Whether reads and writes continue, with no acknowledged data lost, after the loss of any one region.
+        package var survivesRegionLoss: Bool
+        package var command: String
+        package var cost: Cost
+        package var waiting: Waiting
+        package init(
+            kind: Kind, storedIn: [String], onDemandIn: [String], survivesRegionLoss: Bool, command: String, cost: Cost, waiting: Waiting
+        ) {
+            self.kind = kind
+            self.storedIn = storedIn
+            self.onDemandIn = onDemandIn
+            self.survivesRegionLoss = survivesRegionLoss
+            self.command = command
+            self.cost = cost
+            self.waiting = waiting
+        }
+    }
+
+    package struct BreakEven: Codable, Sendable, Equatable {
+        package var layout: Kind
+        package var against: Kind
+        /// The reads of all regions together above which `layout` is cheaper. Nil if more reads never make it cheaper.
+        package var readsPerMonth: Double?
+        package init(layout: Kind, against: Kind, readsPerMonth: Double?) {
+            self.layout = layout
+            self.against = against
+            self.readsPerMonth = readsPerMonth
+        }
+    }
+
+    /// The surcharge, as a share of the lowest total, up to which a layout that survives the loss of a region is preferred.
+    static let survivalPremium = 0.25
+
+    package var writes: [Load]
+    package var reads: [Load]
+    package var layouts: [Layout]
+    package var recommended: Kind
+    package var breakEven: [BreakEven]
+    package var assumptions: [String]
+    /// Loads that a layout cannot sustain.
+    package var warnings: [String]
+
+    package init(writes: [Load], reads: [Load], layouts: [Layout], breakEven: [BreakEven], assumptions: [String], warnings: [String]) {
+        precondition(!layouts.isEmpty, "a bill needs a layout")
+        self.writes = writes
+        self.reads = reads
+        self.layouts = layouts
+        self.breakEven = breakEven
+        self.assumptions = assumptions
+        self.warnings = warnings
+        let ranked = layouts.sorted { ($0.cost.totalUsd, $0.waiting.hours) < ($1.cost.totalUsd, $1.waiting.hours) }
+        let limit = ranked[0].cost.totalUsd * (1 + Self.survivalPremium)
+        recommended = (ranked.first { $0.survivesRegionLoss && $0.cost.totalUsd <= limit } ?? ranked[0]).kind
+    }
+
+    package subscript(kind: Kind) -> Layout? { layouts.first { $0.kind == kind } }
+}
