@@ -54,7 +54,7 @@ extension Compare {
             ("--keep", keep), ("--modelled-client", modelledClient), ("--runs", runs != nil), ("a command", !command.isEmpty),
         ]
         let simulation: [(name: String, isSet: Bool)] = [
-            ("--seed", planning.seed != nil), ("--costs", planning.costs != nil), ("--sweep", planning.sweep != nil),
+            ("--seed", planning.seed != nil), ("--costs", planning.costs != nil), ("--sweep", !planning.sweep.isEmpty),
             ("--advise", planning.advise), ("--clients", planning.clients != nil), ("--write-size", planning.writeSize != nil),
         ]
         let connection: [(name: String, isSet: Bool)] = [
