@@ -51,6 +51,12 @@ import Workloads
         #expect(inTurn == 18 && together == 11, "\(inTurn) and \(together)")
     }
 
+    @Test func aListingInUseIsRenewedInTheBackground() async throws {
+        // Three lookups, one listing, 100 opens, and the root's attributes every 3 s.
+        let trips = try await roundTrips((0..<100).map { #""op": "open", "path": "f\#($0)""# })
+        #expect((104...110).contains(trips), "\(trips)")
+    }
+
     @Test func computingTimeCountsOnBothKinds() async throws {
         let pass = try tokyo(try await report([0, 600].map { #""op": "stat", "path": "a", "thread": 1, "think": \#($0)"# }))
         #expect(pass.faster == .even && (600_000..<600_100).contains(pass.volumeMs), "\(pass)")

@@ -109,7 +109,7 @@ package struct ComparisonRunner: Sendable {
         }
     }
 
-    private var probeSteps: Int { options.measuresReplication && !options.workloads.isEmpty ? 1 : 0 }
+    private var probeSteps: Int { options.measuresReplication && options.workloads.contains { $0.trace == nil } ? 1 : 0 }
 
     /// One step for replication, one per workload and kind, and one for the faults.
     private var stepCount: Int {

@@ -120,7 +120,7 @@ struct ComparisonOverview {
     /// Phrases by which a note reports a run or an input that is incomplete, the most serious first.
     private static let incomplete = [
         "links were changed", "interrupted", "ended early", "sweep ended", "was not simulated", "cut short", "time was up", "cut to",
-        "At the sweep’s point", "too few samples",
+        "At the sweep’s point", "locks are left out", "too few samples",
     ]
 }
 

@@ -22,6 +22,8 @@ package struct MountModel: Sendable {
     fileprivate enum Purpose {
         case stage, write, unawaited
         case read(FilePath, Range<UInt64>, Delivery.Mark)
+        /// A directory is listed again in the background, at this time of the program.
+        case renewal(FilePath, Instant)
     }
 
     private struct OpenFile {
@@ -91,6 +93,9 @@ package struct MountModel: Sendable {
         if cost?.wideAreaRoundTrips ?? 0 > 0 { isRemote = true }
         switch request.purpose {
         case .unawaited: return
+        case .renewal(let path, let sent):
+            if case .entries(let entries, _)? = try? reply.get().value { names.renew(entries, in: path, at: sent) }
+            return
         case .write: writesInFlight -= 1
         case .read(let path, let range, let mark):
             pages[path]?.settle(range, arrived: cost != nil)
@@ -138,6 +143,9 @@ package struct MountModel: Sendable {
             guard names.countLookup(in: path.parent, at: now + skew) else { break }
             stages = [.prefetch(path.parent), stage] + stages
             return true
+        case .lookup(let path, _) where isRemote:
+            guard names.usesAgingListing(path, at: now + skew), let list = operation(for: .prefetch(path.parent), now) else { break }
+            outbox.append(.send(Request(operation: list, purpose: .renewal(path.parent, now + skew))))
         case .open(let path, .create(_, _, truncate: true), _) where names.exists(path):
             stages.insert(.setAttributes(path, AttributeChanges(size: 0)), at: 0)
         default: break
@@ -198,9 +206,9 @@ package struct MountModel: Sendable {
             (.setAttributes(let path, _), .attributes(let found)):
             names.learn(found, of: path, withName: false, at: now)
         case (.lookup(let path, _), .attributes(let found)): names.learn(found, of: path, withName: true, at: now)
-        case (.list(let path, _), .entries(let entries, _)), (.prefetch(let path), .entries(let entries, _)):
+        case (.prefetch(let path), .entries(let entries, _)): names.prefetch(entries, in: path, at: now)
+        case (.list(let path, _), .entries(let entries, _)):
             for entry in entries { names.learn(entry.attributes, of: path.appending(entry.name), withName: true, at: now) }
-            guard case .list = stage else { return }
             outcome.value = value
             names.touch(path)
         case (.makeDirectory(let path), .attributes(let made)):

@@ -15,6 +15,8 @@ struct NameModel: Sendable {
         var attributesUntil = Instant.zero
         /// Its times or size may have changed. Permission checks do not need them.
         var isTouched = false
+        /// The mount has it from a listing, and the kernel has not looked it up since.
+        var isPrefetched = false
     }
 
     /// A name within its directory's inode, so that a renamed directory keeps its entries. The root has no name.
@@ -27,6 +29,8 @@ struct NameModel: Sendable {
     private let root: FilePath
     private var known: [Place: Entry] = [Place(): Entry()]  // looked up only
     private var lookups: [FilePath: (until: Instant, count: Int)] = [:]  // looked up only
+    /// When the mount last listed each directory in place of lookups.
+    private var prefetched: [FilePath: Instant] = [:]  // looked up only
 
     init(root: FilePath) { self.root = root }
 
@@ -64,6 +68,33 @@ struct NameModel: Sendable {
         self[path] = Entry(inode: attributes.inode, size: attributes.size, nameUntil: nameUntil, attributesUntil: now + Self.timeout)
     }
 
+    mutating func prefetch(_ entries: [FileEntry], in directory: FilePath, at now: Instant) {
+        prefetched[directory] = now
+        for entry in entries {
+            learn(entry.attributes, of: directory.appending(entry.name), withName: true, at: now)
+            self[directory.appending(entry.name)]?.isPrefetched = true
+        }
+    }
+
+    /// Notes a cached lookup. True if a listing answered it and will soon expire, so that the mount lists the directory again.
+    mutating func usesAgingListing(_ path: FilePath, at now: Instant) -> Bool {
+        guard self[path]?.isPrefetched == true, let listed = prefetched[path.parent] else { return false }
+        self[path]?.isPrefetched = false
+        guard now - listed >= Self.timeout * 3 / 4 else { return false }
+        prefetched[path.parent] = now
+        return true
+    }
+
+    /// Applies a listing that was fetched in the background. Names that have changed meanwhile stay as they are.
+    mutating func renew(_ entries: [FileEntry], in directory: FilePath, at now: Instant) {
+        for entry in entries {
+            let path = directory.appending(entry.name)
+            guard var known = self[path], known.isPrefetched, known.inode == entry.attributes.inode else { continue }
+            (known.nameUntil, known.attributesUntil) = (now + Self.timeout, now + Self.timeout)
+            self[path] = known
+        }
+    }
+
     mutating func invalidateAttributes(_ path: FilePath) { self[path]?.attributesUntil = .zero }
     mutating func touch(_ path: FilePath) { self[path]?.isTouched = true }
     mutating func forget(_ path: FilePath) { self[path] = nil }
@@ -80,6 +111,7 @@ struct NameModel: Sendable {
         touch(path.parent)
         // A directory that loses names is not listed.
         lookups[path.parent]?.count = Self.lookupsBeforeListing + 1
+        prefetched[path.parent] = nil
         guard let target else { return }
         self[target] = entry
         touch(target.parent)
