@@ -94,6 +94,19 @@ import Workloads
         #expect(abs(hours[0] / hours[1] - 1) < 0.1, "\(hours)")
     }
 
+    /// A mount reads ahead on both kinds, so uncached data arrives at about the same rate.
+    @Test func anOnDemandRegionReadsAhead() async throws {
+        let (load, world) = (try MonthlyLoad(writes: "b=96MiB/day", reads: "d=1/day"), try Self.world(["b", "d"]))
+        var run = BillRun(load, world: world)
+        run.primary = "b"
+        var first: [Double] = []
+        for kind in [Bill.Kind.nfs, .onDemand] {
+            var times = try await BillTimes(try #require(run.layout(kind, for: load)), load: load, world: world)
+            first.append(try await times.waiting().reads[0].firstMs)
+        }
+        #expect(abs(first[1] / first[0] - 1) < 0.3, "\(first)")
+    }
+
     @Test(
         arguments: [
             ("b", nil, "--writes b: expected REGION=[COUNTx]SIZE/PERIOD"), ("b=1GB/year", nil, "unknown period 'year'"),

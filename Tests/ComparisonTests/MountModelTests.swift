@@ -11,7 +11,7 @@ import Workloads
         var options = ComparisonOptions(workloads: [workload], map: map, primary: RegionID(regions[0]), nonce: 1)
         options.measuresReplication = true
         var world = SimulatedWorld.Options(map: map, seed: 1, costs: .none, version: "test")
-        (world.modelsMounts, world.slowStart) = (mounts, false)
+        world.modelsMounts = mounts
         let report = try await SimulatedComparison(options: options, world: world).run { _ in }
         #expect(report.results.allSatisfy { $0.errors == 0 }, "\(report.notes)")
         return report

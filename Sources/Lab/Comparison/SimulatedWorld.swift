@@ -18,9 +18,9 @@ package actor SimulatedWorld: WorkloadClient, RunClock, CellRunner {
         package var seed: UInt64
         package var costs: WorkloadCosts
         package var version: String
-        /// Whether idle connections begin anew with a small window, as TCP's do; the links that a local
-        /// cluster shapes by itself have theirs open.
-        package var slowStart = true
+        /// Whether a connection begins with a small window. A local cluster's shaped links do not. With slow start, the first transfer
+        /// of a run pays for it, so that results depend on their order.
+        package var slowStart = false
         /// What compression leaves of the content of a workload, in percent, by its name; 100 where unknown.
         package var wirePercent: [String: Int] = [:]
         /// Whether workloads run on modelled mounts, instead of the model of Linux's NFS client.
@@ -114,7 +114,7 @@ package actor SimulatedWorld: WorkloadClient, RunClock, CellRunner {
         return ClusterDescription(
             version: options.version, regions: options.map.regions.map(\.id),
             shaping: "simulated by the map \(options.map.name) (delay, jitter, window of a flow\(options.slowStart ? ", slow start" : ""), "
-                + "capacity), seed \(options.seed)",
+                + "capacity), with \(most) \(most == 1 ? "node" : "nodes") per region and seed \(options.seed)",
             networkFileSystemDurability: "\(voters(min(3, most))) in the primary region, data and metadata synced (simulated disks)",
             volumeDurability: "a majority of the voter regions, data and metadata synced (simulated disks)",
             roundTrips: options.map.links.map { .init(from: $0.from, to: $0.to, median: $0.roundTrip) })

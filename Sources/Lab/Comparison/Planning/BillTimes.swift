@@ -105,6 +105,8 @@ struct BillTimes {
     private func run(_ steps: Steps, in region: String) async throws -> Double {
         var client = ScriptedClient(steps, title: "bill", kind: filesystem.kind, region: RegionID(region))
         client.mountRoot = .root
+        // An on-demand region only reads, and its rate depends on the mount's readahead.
+        if layout.onDemand.contains(RegionID(region)) { client.usesMountModel = true }
         let place = CellPlace(filesystem: filesystem, inputs: InputSet(), stamp: ContentStamp(1))
         let result = await world.run([Cell(client, at: place)]) { _ in }[0]
         try Task.checkCancellation()

@@ -113,7 +113,7 @@ package struct WorkloadRun {
             let node = cell.cursor.isPreparation ? nodes(in: cell.cursor.task.region).last ?? first : first
             world.cells.append(
                 WorkloadCell(cell.cursor, node: node, filesystem: cell.filesystem, kind: cell.cursor.task.kind, stamp: cell.stamp))
-            if modelsMounts, let root = cell.cursor.mountRoot, cell.cursor.task.kind == .nfs {
+            if modelsMounts, let root = cell.cursor.mountRoot, cell.cursor.usesMountModel {
                 world.cells[world.cells.count - 1].mount = MountModel(cell.cursor.task, root: root)
             }
         }

@@ -17,7 +17,8 @@ struct CongestionWindow {
         let recovery: Int64
     }
 
-    mutating func open(to limit: Int64) { bytes = max(bytes, limit) }
+    /// Skips slow start. After a loss, the window grows as usual.
+    mutating func open(to limit: Int64) { if loss == nil { bytes = max(bytes, limit) } }
 
     mutating func grow(acknowledged count: Int64, at time: Int64, roundTrip: Int64, limit: Int64) {
         guard let loss else { return bytes = min(limit, bytes + count) }
