@@ -32,6 +32,11 @@ struct RoundTripCell {
         "ms": 1, "msec": 1, "millis": 1, "milliseconds": 1, "s": 1_000, "sec": 1_000, "secs": 1_000, "seconds": 1_000, "us": 0.001,
         "\u{3BC}s": 0.001, "usec": 0.001, "microseconds": 0.001, "ns": 0.000_001, "nanoseconds": 0.000_001,
     ]
+    /// Words after which `us`, `s` or `ns` is a unit, unlike in "measured by us".
+    private static let beforeUnit: Set = [
+        "in", "unit", "units", "rtt", "rtts", "latency", "latencies", "ping", "pings", "time", "times", "trip", "trips", "delay", "median",
+        "p50", "avg", "average", "mean",
+    ]
     private static let blanks: Set = ["", "-", "--", "–", "—", "x", "n/a", "#n/a", "na", "nan", "null", "none"]
     private static let summaries: Set = ["total", "sum", "average", "avg", "mean", "median", "min", "max", "grand-total"]
 
@@ -81,8 +86,9 @@ struct RoundTripCell {
         for (index, word) in words.enumerated() where index == 0 || !words[index - 1].allSatisfy(\.isNumber) {
             // The short ones are also ordinary words and initials.
             if ["us", "s", "ns"].contains(word.lowercased()) {
-                let isSuffix = text.hasSuffix("_\(word)") || text.contains("(\(word))") || text.contains("[\(word)]")
-                guard text.hasSuffix("_\(word)") || (word == word.lowercased() && (isSuffix || index == words.count - 1)) else { continue }
+                let isBracketed = text.contains("(\(word))") || text.contains("[\(word)]")
+                let endsHeading = index == words.count - 1 && (index == 0 || Self.beforeUnit.contains(words[index - 1].lowercased()))
+                guard text.hasSuffix("_\(word)") || (word == word.lowercased() && (isBracketed || endsHeading)) else { continue }
             }
             if let unit = Self.units[word.lowercased()] { found.append(unit) }
         }
