@@ -60,8 +60,9 @@ package struct VolumeLayout: Sendable {
         var policy = ReplicationPolicy.volume
         policy.voterRegions = UInt32(voterRegions)
         func planned(_ keeping: ReplicaPlan?, _ writers: RegionID?) -> ReplicaPlan? {
-            let planner = ReplicaPlanner(
+            var planner = ReplicaPlanner(
                 group: GroupID(1), purpose: .volume, policy: policy, table: cluster.table, keeping: keeping, writers: writers)
+            planner.followsDistance = true
             return try? planner.plan(home: home)
         }
         guard let first = planned(nil, nil) else { return nil }
