@@ -210,13 +210,22 @@ import Testing
     }
 
     @Test func namesStayText() {
-        var report = full("<img src=x>|`[a](b)\n# h\r\u{1b}[31m\u{9b}\u{202e}\u{2028}", regions: 2, workloads: 1)
-        report.workloads[0].imitates = "    1. item"
-        let markdown = MarkdownReport(report).text()
-        for text in [TerminalReport(report).summary(reportPath: "a\u{1b}b"), TerminalReport(report).text(), markdown] {
-            #expect(!text.unicodeScalars.contains { [0x0d, 0x1b, 0x9b, 0x202e, 0x2028].contains($0.value) })
-            #expect(text.contains("u{1b}") && !text.contains("\n# h"))
+        func texts(_ separator: String) -> [String] {
+            var report = full("<img src=x>|`[a](b)\(separator)# h\r\u{1b}[31m\u{9b}\u{202e}\u{2028}", regions: 2, workloads: 1)
+            report.workloads[0].imitates = "    1. item"
+            return [TerminalReport(report).summary(reportPath: "a\u{1b}b"), TerminalReport(report).text(), MarkdownReport(report).text()]
         }
+        // A line break in a name acts as a space, at which a terminal's line may be wrapped.
+        #expect(texts("\n") == texts(" "))
+        for text in texts("\n") {
+            #expect(!text.unicodeScalars.contains { [0x0d, 0x1b, 0x9b, 0x202e, 0x2028].contains($0.value) })
+            #expect(text.contains("u{1b}"))
+        }
+        // An indented code block shows its text literally.
+        let markdown = texts("\n")[2].components(separatedBy: "\n\n").filter {
+            !$0.hasPrefix("    atoll volume create ") || $0.contains("\n")
+        }.joined(separator: "\n\n")
+        #expect(!markdown.contains("\n# h"))
         #expect(!markdown.contains("<img") && !markdown.contains("[a]") && markdown.contains("\n1\\. item\n"))
         #expect(markdown.contains(##"&lt;img src=x&gt;\|\`\[a\](b) \# h"##))
     }
