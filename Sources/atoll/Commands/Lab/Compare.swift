@@ -99,53 +99,21 @@ struct Compare: AsyncParsableCommand {
     @Argument(parsing: .postTerminator, help: "Command to run on real mounts, after --.")
     var command: [String] = []
 
-    private var workloads: WorkloadSelection {
-        WorkloadSelection(names: workload, trace: trace, regionMoves: mapRegion, hasCommand: !command.isEmpty)
-    }
-
     func validate() throws {
-        try bill.check(refusing: unusedByBill)
-        if bill.writes != nil { return try planning.check() }
-        if let seconds, !(10...86_400).contains(seconds) { throw ValidationError("--seconds \(seconds): give 10 to 86400") }
-        if let faultSeconds {
-            guard (1...60).contains(faultSeconds) else { throw ValidationError("--fault-seconds \(faultSeconds): give 1 to 60") }
-            if noFaults { throw ValidationError("--fault-seconds and --no-faults exclude each other") }
-        }
-        if let runs {
-            guard (1...20).contains(runs) else { throw ValidationError("--runs \(runs): give 1 to 20") }
-            if command.isEmpty { throw ValidationError("--runs needs a command after --; a workload's file sets its own repetitions") }
-        }
-        guard [live, simulated, both].count(where: \.self) <= 1 else {
-            throw ValidationError("--live, --simulated and --both exclude each other")
-        }
-        if !simulated, let name = planning.named { throw ValidationError("\(name) needs --simulated") }
-        if simulated, scope.env != nil { throw ValidationError("--env needs a running cluster; remove --simulated") }
-        if simulated, nfs != nil || volume != nil { throw ValidationError("--nfs and --volume name file systems of a running cluster") }
-        if simulated, record != nil { throw ValidationError("--record needs a running cluster; remove --simulated") }
-        if let record, LocalFiles.exists(record) {
-            throw ValidationError("--record \(record): the file already exists; choose another path")
-        }
-        if trace == nil, let first = mapRegion.first { throw ValidationError("--map-region \(first) needs --trace") }
-        if both, map != nil { throw ValidationError("--both simulates the cluster's own map; use --map with --live or --simulated") }
-        if planning.advise, !workload.isEmpty {
-            throw ValidationError("--advise takes no --workload; describe the load with --clients and --write-size")
-        }
-        if simulated, cluster.endpoint != nil { throw ValidationError("--endpoint needs a running cluster; remove --simulated") }
-        if cluster.endpoint != nil, faultSeconds != nil {
-            throw ValidationError("--fault-seconds needs a local cluster; faults are never injected through --endpoint")
-        }
-        if simulated, !command.isEmpty {
-            throw ValidationError("a command needs a running cluster; remove --simulated, or simulate a recording of it with --trace")
-        }
-        let workloadOptions: [(name: String, isSet: Bool)] = [
-            ("--both", both), ("--record", record != nil), ("--nfs", nfs != nil), ("--volume", volume != nil),
-            ("--fault-seconds", faultSeconds != nil), ("--modelled-client", modelledClient),
+        let values: [String: (any CustomStringConvertible)?] = [
+            "--data-dir": cluster.dataDirectory, "--endpoint": cluster.endpoint, "--token-file": cluster.tokenFile,
+            "--ca-file": cluster.caFile, "--env": scope.env, "--workspace": scope.workspace, "--workload": workload.first, "--trace": trace,
+            "--map-region": mapRegion.first, "--record": record, "--input": input, "--primary": primary, "--map": map, "--seconds": seconds,
+            "--fault-seconds": faultSeconds, "--nfs": nfs, "--volume": volume, "--runs": runs, CompareOptionRules.command: command.first,
+            "--regions": planning.regions, "--nodes-per-region": planning.nodesPerRegion, "--seed": planning.seed,
+            "--costs": planning.costs, "--clients": planning.clients, "--write-size": planning.writeSize, "--writes": bill.writes,
+            "--reads": bill.reads, "--storage-price": bill.storagePrice, "--keep-versions": bill.keepVersions,
         ]
-        if workloads.isEmpty, let option = workloadOptions.first(where: { $0.isSet }) {
-            throw ValidationError("\(option.name) applies to workloads, not to a command; add --workload or remove it")
-        }
-        try planning.check()
-        try refuseUnusedOptions()
+        let flags = [
+            "--live": live, "--simulated": simulated, "--both": both, "--no-faults": noFaults, "--keep": keep,
+            "--modelled-client": modelledClient, "--advise": planning.advise,
+        ]
+        if let mistake = CompareOptionRules(values: values, flags: flags, sweeps: planning.sweep).mistake { throw ValidationError(mistake) }
     }
 
     func run() async throws {
@@ -154,6 +122,7 @@ struct Compare: AsyncParsableCommand {
     }
 
     private var job: ComparisonJob {
+        let workloads = WorkloadSelection(names: workload, trace: trace, regionMoves: mapRegion, hasCommand: !command.isEmpty)
         var job = ComparisonJob(
             workloads: workloads, output: ComparisonOutput(folder: report, printsJSON: output.json, verbose: verbose), input: input,
             primary: primary, map: map, faults: noFaults ? nil : FaultOptions(duration: .seconds(faultSeconds ?? 10)))

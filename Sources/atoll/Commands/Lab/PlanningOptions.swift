@@ -29,29 +29,6 @@ struct PlanningOptions: ParsableArguments {
     @Option(name: .customLong("write-size"), help: "With --advise: size of each commit, 1 byte to 16MiB (default 4KiB).")
     var writeSize: String?
 
-    /// The first option that was given.
-    var named: String? {
-        if regions != nil { return "--regions" }
-        if nodesPerRegion != nil { return "--nodes-per-region" }
-        if seed != nil { return "--seed" }
-        if costs != nil { return "--costs" }
-        if !sweep.isEmpty { return "--sweep" }
-        if advise { return "--advise" }
-        if clients != nil { return "--clients" }
-        if writeSize != nil { return "--write-size" }
-        return nil
-    }
-
-    func check() throws {
-        if sweep.count > 1 { throw ValidationError("--sweep \(sweep[1]): a run has one sweep; run the command once for each") }
-        if !sweep.isEmpty, advise { throw ValidationError("--sweep and --advise exclude each other") }
-        if clients != nil, !advise { throw ValidationError("--clients needs --advise") }
-        if writeSize != nil, !advise { throw ValidationError("--write-size needs --advise") }
-        if let nodesPerRegion, !(1...9).contains(nodesPerRegion) {
-            throw ValidationError("--nodes-per-region \(nodesPerRegion): give 1 to 9")
-        }
-    }
-
     func applied(to job: ComparisonJob) -> SimulatedComparisonJob {
         var simulation = SimulatedComparisonJob(job, seed: seed ?? 1, nodesPerRegion: nodesPerRegion ?? 1)
         simulation.regions = regions

@@ -1,0 +1,101 @@
+import Console
+
+/// Decides whether the options of one `atoll compare` fit together. An option that would have no effect is refused.
+package struct CompareOptionRules {
+    /// The key of the command after `--`.
+    package static let command = "a command"
+
+    private static let ranges: [(option: String, range: ClosedRange<Double>)] = [
+        ("--seconds", 10...86_400), ("--fault-seconds", 1...60), ("--runs", 1...20), ("--nodes-per-region", 1...9),
+        ("--storage-price", 0...100), ("--keep-versions", 1...100_000),
+    ]
+    private static let billOptions = ["--reads", "--storage-price", "--keep-versions"]
+    private static let billAccepts = billOptions + ["--writes", "--simulated", "--map", "--primary", "--regions", "--nodes-per-region"]
+    private static let simulatorOptions = [
+        "--regions", "--nodes-per-region", "--seed", "--costs", "--sweep", "--advise", "--clients", "--write-size",
+    ]
+    private static let clusterOptions = [
+        "--env", "--record", "--endpoint", "--data-dir", "--token-file", "--workspace", "--keep", "--seconds",
+    ]
+    private static let workloadOptions = ["--both", "--record", "--nfs", "--volume", "--fault-seconds", "--modelled-client"]
+
+    private let values: [String: String]
+    private let sweeps: [String]
+
+    /// The output options apply to every run, and are left out. `values` has the first value of a repeatable option.
+    package init(values: [String: (any CustomStringConvertible)?], flags: [String: Bool], sweeps: [String]) {
+        var given = values.compactMapValues { $0?.description }
+        for (flag, isSet) in flags where isSet { given[flag] = "" }
+        given["--sweep"] = sweeps.first
+        (self.values, self.sweeps) = (given, sweeps)
+    }
+
+    /// The first mistake; nil if there is none.
+    package var mistake: String? { (has("--writes") ? unusedByBill : conflict ?? unused) ?? outOfRange }
+
+    private func has(_ option: String) -> Bool { values[option] != nil }
+    private func first(of options: [String]) -> String? { options.first(where: has) }
+
+    private var outOfRange: String? {
+        for (option, range) in Self.ranges {
+            guard let text = values[option], !range.contains(Double(text) ?? .nan) else { continue }
+            return "\(option) \(text): give \(Int(range.lowerBound)) to \(Int(range.upperBound))"
+        }
+        guard let path = values["--record"], LocalFiles.exists(path) else { return nil }
+        return "--record \(path): the file already exists; choose another path"
+    }
+
+    private var unusedByBill: String? {
+        values.keys.sorted().first { !Self.billAccepts.contains($0) }.map {
+            "\($0) has no effect on the monthly bill of --writes; remove one of them"
+        }
+    }
+
+    private var conflict: String? {
+        let (isSimulated, hasCommand) = (has("--simulated"), has(Self.command))
+        if let name = first(of: Self.billOptions) { return "\(name) needs --writes, such as --writes us-east-1=20GB/day" }
+        if !isSimulated, let name = first(of: Self.simulatorOptions) { return "\(name) needs --simulated" }
+        let rules: [(isBroken: Bool, message: String)] = [
+            (["--live", "--simulated", "--both"].count(where: has) > 1, "--live, --simulated and --both exclude each other"),
+            (has("--fault-seconds") && has("--no-faults"), "--fault-seconds and --no-faults exclude each other"),
+            (has("--runs") && !hasCommand, "--runs needs a command after --; a workload's file sets its own repetitions"),
+            (isSimulated && (has("--nfs") || has("--volume")), "--nfs and --volume name file systems of a running cluster"),
+            (has("--map-region") && !has("--trace"), "--map-region \(values["--map-region"] ?? "") needs --trace"),
+            (has("--both") && has("--map"), "--both simulates the cluster's own map; use --map with --live or --simulated"),
+            (has("--advise") && has("--workload"), "--advise takes no --workload; describe the load with --clients and --write-size"),
+            (
+                has("--endpoint") && has("--fault-seconds"),
+                "--fault-seconds needs a local cluster; faults are never injected through --endpoint"
+            ),
+            (
+                isSimulated && hasCommand,
+                "a command needs a running cluster; remove --simulated, or simulate a recording of it with --trace"
+            ),
+            (sweeps.count > 1, "--sweep \(sweeps.dropFirst().first ?? ""): a run has one sweep; run the command once for each"),
+            (has("--sweep") && has("--advise"), "--sweep and --advise exclude each other"),
+        ]
+        return rules.first(where: \.isBroken)?.message
+    }
+
+    private var unused: String? {
+        let (advises, hasCommand) = (has("--advise"), has(Self.command))
+        if hasCommand, !has("--workload"), !has("--trace"), let name = first(of: Self.workloadOptions) {
+            return "\(name) applies to workloads, not to a command; add --workload or remove it"
+        }
+        let runsWorkloads = !advises && (has("--workload") || !has("--trace") && !hasCommand)
+        let uses: [(options: [String], isUsed: Bool, needs: String)] = [
+            (Self.clusterOptions, !has("--simulated"), "a running cluster; remove --simulated"),
+            (["--clients", "--write-size"], advises, "--advise"),
+            (["--ca-file"], has("--endpoint"), "--endpoint"),
+            (["--seconds", "--record"], runsWorkloads, "workloads; add --workload"),
+            (["--trace"], !advises, "a comparison; remove --advise"),
+            (["--primary"], !advises, "a comparison; --advise chooses the home region itself"),
+            (["--input"], runsWorkloads || hasCommand, "workloads or a command"),
+            (["--fault-seconds"], !advises && !has("--sweep"), "a run with faults; a sweep and --advise have none"),
+        ]
+        for use in uses where !use.isUsed {
+            if let name = first(of: use.options) { return "\(name) needs \(use.needs)" }
+        }
+        return nil
+    }
+}
