@@ -91,6 +91,12 @@ import Testing
         }
     }
 
+    @Test func oneWorkloadShowsItsTimesFromManyRegions() {
+        var report = full("-region", regions: 6, workloads: 1)
+        (report.sweep, report.advice, report.program) = (nil, nil, nil)
+        #expect(words(summary(report)).contains("r5-region (5.00 ms RTT) volume 30× (900 ms / 30.0 ms)"), "\(summary(report))")
+    }
+
     @Test func verboseFormStartsWithTheSummary() {
         let start = summary(ReportFixture.usual).components(separatedBy: "Report: ")[0]
         #expect(TerminalReport(ReportFixture.usual).text().hasPrefix(start))

@@ -52,14 +52,15 @@ extension Sweep {
     }
 
     /// A row for each workload and client region: the faster kind at each point, then the crossover.
-    func matrix(withTimes: Bool) -> TextTable? {
+    func matrix(withTimes: Bool, withRoundTrips: Bool = true) -> TextTable? {
         guard let all = regionCurves, !all.isEmpty else { return nil }
         let isOne = curves.count == 1
         let first = isOne ? "\(all[0].workload), from" : "workload, from"
         var table = TextTable([(first, .left)] + order.map { (label($0), .left) } + [("faster", .left)])
         for curve in all {
             let cells = order.map { ComparisonOverview.cell(curve.pass($0), withTimes: withTimes) }
-            table.add([(isOne ? "" : "\(curve.workload), ") + label(curve)] + cells + [outcome(curve)])
+            let region = withRoundTrips || curve.rttMs.allSatisfy { $0 == 0 } ? label(curve) : curve.region
+            table.add([(isOne ? "" : "\(curve.workload), ") + region] + cells + [outcome(curve)])
         }
         return table
     }

@@ -24,7 +24,8 @@ struct TerminalSummary {
     private var sweep: [String] {
         guard let sweep = report.sweep else { return [] }
         let caption = "Sweep over \(sweep.parameter) (\(sweep.meaning)). Faster file system in one cold pass"
-        return matrix(caption, rowsAre: "rows", columnsAre: "points", extraColumns: 1, sweep.matrix)
+        let fits = sweep.matrix(withTimes: false)?.width ?? 0 <= Self.tableWidth
+        return matrix(caption, rowsAre: "rows", columnsAre: "points", extraColumns: 1) { sweep.matrix(withTimes: $0, withRoundTrips: fits) }
     }
 
     /// A sweep needs the screen for its regions, and its table includes the first point.
@@ -43,7 +44,14 @@ struct TerminalSummary {
 
     private var workloads: [String] {
         guard showsWorkloads, let headline = overview.headline else { return [] }
-        let table = matrix(ComparisonOverview.matrixCaption, rowsAre: "workloads", columnsAre: "regions", overview.matrix)
+        var table = matrix(ComparisonOverview.matrixCaption, rowsAre: "workloads", columnsAre: "regions", overview.matrix)
+        // With a row for each region, the times of a few workloads may still fit.
+        if let wide = overview.matrix(withTimes: true), wide.width > Self.tableWidth {
+            let tall = wide.transposed(corner: "client region")
+            if tall.width <= Self.tableWidth, tall.rows.count <= rows {
+                table = paragraph(ComparisonOverview.matrixCaption + " (NFS / volume):") + lines(tall)
+            }
+        }
         return paragraph(headline) + (table.isEmpty ? [] : [""] + table)
     }
 

@@ -36,6 +36,13 @@ package struct TextTable: Sendable {
         return table
     }
 
+    /// `corner` heads the new first column.
+    func transposed(corner: String) -> TextTable {
+        var table = TextTable([(corner, .left)] + rows.map { ($0[0], .left) })
+        for column in header.indices.dropFirst() { table.add([header[column]] + rows.map { $0[column] }) }
+        return table
+    }
+
     package func text(indent: Int = 0) -> String { lines(indent: indent).joined(separator: "\n") + "\n" }
 
     /// The header and the rows. If the table is wider than the terminal, its widest columns are clipped.
