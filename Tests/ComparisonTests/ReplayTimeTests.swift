@@ -11,7 +11,10 @@ import Workloads
     private static let roundTripMs = 146.0
 
     private func report(_ events: [String], beside workloads: [Workload] = []) async throws -> ComparisonReport {
-        let lines = events.enumerated().map { #"{"at": \#(Double($0.offset) / 1e4), "region": "us-east-1", \#($0.element)}"# }
+        let lines = events.enumerated().map { index, event in
+            let time = event.contains(#""at""#) ? "" : #""at": \#(Double(index) / 1e4), "#
+            return #"{\#(time)"region": "us-east-1", \#(event)}"#
+        }
         let trace = try WorkloadTraceFile.parse(([#"{"atoll_trace": 3, "name": "t"}"#] + lines).joined(separator: "\n"), name: "t")
         let map = try SettingsLibrary.map("aws").restricted(to: Self.regions)
         let options = ComparisonOptions(
@@ -55,6 +58,22 @@ import Workloads
         // Three lookups, one listing, 100 opens, and the root's attributes every 3 s.
         let trips = try await roundTrips((0..<100).map { #""op": "open", "path": "f\#($0)""# })
         #expect((104...110).contains(trips), "\(trips)")
+    }
+
+    /// Each process was started at the beginning, and computed for a second before its only call.
+    @Test func processesThatComputeTogetherDoNotAddUp() async throws {
+        let events = (1...4).map { #""at": 1.00\#($0), "op": "stat", "path": "f\#($0)", "thread": \#($0), "think": 1"# }
+        #expect((1_000..<1_100).contains(try tokyo(try await report(events)).volumeMs))
+    }
+
+    @Test func holdersOfOneLockTakeTurns() async throws {
+        let events = (1...3).flatMap {
+            [
+                #""at": 0.00\#($0), "op": "lock", "path": "l", "thread": \#($0), "think": 0"#,
+                #""at": \#($0).\#($0), "op": "unlock", "path": "l", "thread": \#($0), "think": 1"#,
+            ]
+        }
+        #expect((3_000..<3_100).contains(try tokyo(try await report(events)).volumeMs))
     }
 
     @Test func computingTimeCountsOnBothKinds() async throws {

@@ -163,7 +163,7 @@ extension Workload {
             imitates:
                 "The trace in \(path): \(trace.events.count) operations of \(clients) in \(Figure.duration(last.inMilliseconds)). "
                 + (trace.isPacedByThinkTime
-                    ? "Times are those of the whole program: they include its own computing time, and its threads run in parallel."
+                    ? "Times run from the program’s start to its last file operation, with its computing time. Its threads run in parallel."
                     : "Times are the sum of its operations.")
                 + (elsewhere.isEmpty ? "" : " Recorded in other regions: \(Figure.joined(elsewhere))."),
             seed: 109, limits: Limits(prepare: .seconds(10), cold: last, warm: .zero), mix: mix)
