@@ -10,6 +10,11 @@ import Workloads
         try RegionMapSource(Array(text.utf8), path: path).map()
     }
 
+    @Test func directionsThatDisagreeAreNamed() throws {
+        let source = try RegionMapSource(Array(",a,b,c\na,,400,20\nb,80,,31\nc,22,30,\n".utf8), path: "t.csv")
+        #expect(source.warnings == ["a to b is 400 ms, but the way back is 80 ms; using their mean, 240 ms"])
+    }
+
     private func expectUsual(_ map: RegionMap) {
         #expect(RegionChoice.regions(of: map) == ["zrh", "nyc", "sao"] && map.regions.count == 3)
         let found = [("zrh", "nyc"), ("sao", "zrh"), ("nyc", "sao")].map { map.roundTrip(RegionID($0.0), RegionID($0.1)) }

@@ -2,7 +2,7 @@
 
 import pytest
 
-from clusters import running_cluster, wait_for
+from clusters import Cluster, running_cluster, wait_for
 
 
 @pytest.fixture
@@ -53,6 +53,17 @@ def test_a_refused_change_writes_nothing(cluster, pings):
     assert "atoll fault resume b-1" in cluster.cli("up", "--map", pings, check=False).stderr
     cluster.cli("fault", "resume", "b-1")
     assert stored(cluster) == before
+
+
+def test_a_new_cluster_reports_what_it_makes_of_a_table(tmp_path, pings):
+    pings.write_text("a,b,10\nb,a,90\na,c,5\nb,c,5\na,d,5\nb,d,5\nc,d,5\n")
+    cluster = Cluster(tmp_path / "cluster")
+    try:
+        errors = cluster.cli("up", "--detach", "--map", pings).stderr
+    finally:
+        cluster.cli("down", check=False)
+    assert "using 3 of its 4 regions (a, b, c)" in errors
+    assert errors.count("a to b is 10 ms, but the way back is 90 ms") == 1
 
 
 def test_a_stopped_cluster_loses_its_map_and_grows_with_another(cluster, pings):

@@ -6,6 +6,8 @@ package struct RegionMapSource {
     private var settings: SettingsNode
     /// The user's YAML, while it describes `settings` whatever the file's name.
     private var original: String?
+    /// Values that are accepted, but are probably mistakes.
+    package let warnings: [String]
 
     private static let yamlExtensions = ["yaml", "yml", "json"]
     private static let tableExtensions = ["csv", "tsv", "tab"]
@@ -27,7 +29,12 @@ package struct RegionMapSource {
         let text = try Self.decode(bytes, path: path, isTable: isTable)
         let hasKeys = ["schema:", "links:", "\"links\""].contains { text.contains($0) }
         let isYAML = !isTable && (Self.yamlExtensions.contains(suffix) || hasKeys)
-        settings = try isYAML ? SettingsFile.parse(text, name: path) : RoundTripTable(text, file: path).settings
+        if isYAML {
+            (settings, warnings) = (try SettingsFile.parse(text, name: path), [])
+        } else {
+            let table = try RoundTripTable(text, file: path)
+            (settings, warnings) = (table.settings, table.warnings)
+        }
         if settings.child("name") == nil {
             settings["name"] = .scalar(RegionMap.defaultName(file: path))
         } else if isYAML {

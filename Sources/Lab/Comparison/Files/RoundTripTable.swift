@@ -77,6 +77,18 @@ struct RoundTripTable {
         regions.enumerated().map { RegionMap.isRegionName($1.key) ? $1.key : "region-\($0 + 1)" }
     }
 
+    /// Pairs whose two directions differ by more than a quarter and 5 ms, as after a typo or an edit of one cell.
+    var warnings: [String] {
+        let ids = ids
+        return samples.keys.filter { $0[0] < $0[1] }.sorted { $0.lexicographicallyPrecedes($1) }.compactMap { pair in
+            let times = [pair, [pair[1], pair[0]]].compactMap { samples[$0] }.map { $0.reduce(0, +) / Double($0.count) }
+            guard let low = times.min(), let high = times.max(), high > low * 1.25 + 5 else { return nil }
+            let shown = (times + [(low + high) / 2]).map { String(format: "%g", $0) }
+            return
+                "\(ids[pair[0]]) to \(ids[pair[1]]) is \(shown[0]) ms, but the way back is \(shown[1]) ms; using their mean, \(shown[2]) ms"
+        }
+    }
+
     /// The map in the structure of a YAML file. The two directions of a pair are averaged; the diagonal gives `between_zones_ms`.
     var settings: SettingsNode {
         func node(_ value: SettingsNode.Value) -> SettingsNode { SettingsNode(value, file: file, line: 1, path: "") }

@@ -4,8 +4,13 @@ package import Workloads
 /// Maps, workloads and scenarios by name (those that the program carries) or by file.
 package enum SettingsLibrary {
     /// A map: a built-in name, or the path of a YAML file or a table of round trips.
-    package static func map(_ name: String) throws -> RegionMap {
-        if RegionMapSource.isPath(name) { return try RegionMapSource(path: name).map() }
+    package static func map(_ name: String, warn: (String) -> Void = { _ in }) throws -> RegionMap {
+        if RegionMapSource.isPath(name) {
+            let source = try RegionMapSource(path: name)
+            for warning in source.warnings.prefix(5) { warn("\(name): \(warning)") }
+            if source.warnings.count > 5 { warn("\(name): \(source.warnings.count - 5) more pairs differ by direction") }
+            return try source.map()
+        }
         var map = try RegionMap(settings: node(name, among: BuiltinFile.maps, what: "map", folder: "regions"))
         map.fileOrder = nil
         return map

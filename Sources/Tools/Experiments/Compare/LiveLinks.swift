@@ -16,7 +16,7 @@ struct LiveLinks: Equatable {
     static func find(
         named: String?, regions: [String], local: ClusterNodes.Local?, cluster: any ClusterSelection
     ) async throws -> LiveLinks {
-        let given = try named.map { try SettingsLibrary.map($0).restricted(to: regions) }
+        let given = try named.map { try SettingsLibrary.map($0, warn: RegionMapFile.warn).restricted(to: regions) }
         var links: LiveLinks
         if let shaped = try shapingMap(local)?.restricted(to: regions) {
             if let named, let given { try requireSameLinks(given, named: named, as: shaped) }

@@ -1,6 +1,7 @@
 import Comparison
 import Console
 import Foundation
+import LocalCluster
 import Primitives
 import Reports
 import Workloads
@@ -53,7 +54,7 @@ package struct SimulatedComparisonJob: Sendable {
 
     /// What is to be simulated, all of it checked.
     private func simulation() async throws -> (SimulatedComparison, RegionMap) {
-        let (workloads, whole) = try await job.workloads.settings { try SettingsLibrary.map(job.map ?? "aws") }
+        let (workloads, whole) = try await job.workloads.settings { try SettingsLibrary.map(job.map ?? "aws", warn: RegionMapFile.warn) }
         let recorded = workloads.compactMap(\.trace).last
         let traceHome = RegionChoice.home(of: recorded, moves: job.workloads.regionMoves)
         var usual = RegionChoice.regions(of: whole, for: recorded, home: traceHome)

@@ -1,3 +1,4 @@
+import Comparison
 import Console
 import Foundation
 
@@ -35,15 +36,17 @@ package struct ClusterRequest: Sendable {
     /// Creates the cluster's files, or brings an existing cluster in line with the request. The caller holds the directory's lock.
     func apply(to directory: ClusterDirectory) async throws -> ClusterFile {
         let file = if let known = try existing(directory) { try await change(known, directory) } else { try create(directory) }
+        if let map, RegionMapSource.isPath(map) { _ = try? SettingsLibrary.map(map, warn: RegionMapFile.warn) }
         try objectStores.apply(to: file, in: directory)
         return file
     }
 
     private func create(_ directory: ClusterDirectory) throws -> ClusterFile {
         let file = try maker(directory).make()
-        if regions == nil, let map = try RegionMapFile.current(file, directory), map.hasGaps {
+        guard regions == nil, map.map(RegionMapSource.isPath) == true else { return file }
+        if let map = try RegionMapFile.current(file, directory), map.regions.count > file.regions.count {
             Terminal.error(
-                "note: the map has gaps; using \(file.regions.count) of its \(map.regions.count) regions "
+                "note: \(map.hasGaps ? "the map has gaps; " : "")using \(file.regions.count) of its \(map.regions.count) regions "
                     + "(\(file.regions.joined(separator: ", "))); choose with --regions")
         }
         return file

@@ -47,6 +47,9 @@ package enum RegionMapFile {
         return map
     }
 
+    /// Prints a warning about a map file.
+    package static func warn(_ text: String) { Terminal.error("warning: \(Terminal.escaped(text))") }
+
     /// Validated here, so that errors name the user's file.
     private static func file(_ path: String, _ operation: String) throws -> (map: RegionMap, yaml: String) {
         guard LocalFiles.exists(path) else { throw CommandFailure.usage(operation, "--map \(path)", "no such file") }

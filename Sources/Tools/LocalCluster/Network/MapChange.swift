@@ -62,7 +62,8 @@ package struct MapChange: Sendable {
         let heading = file.map == name ? "Updated the map \(name)" : "Changed the map from \(file.map) to \(name)"
         guard old != nil || file.map == "none" else { return [heading + "."] }
         let links = changedLinks
-        return links.isEmpty ? [heading + "; the cluster's links are the same."] : [heading + ":"] + links.map { "  " + $0 }
+        guard !links.isEmpty else { return [heading + "; the cluster's links are the same."] }
+        return [heading + ":"] + links.map { "  " + $0 } + ["`atoll regions` and the voters of volumes follow within about two minutes."]
     }
 
     /// Such as `a - b: round trip 20 ms -> 200 ms`.
