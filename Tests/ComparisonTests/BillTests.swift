@@ -94,6 +94,13 @@ import Workloads
         #expect(abs(hours[0] / hours[1] - 1) < 0.1, "\(hours)")
     }
 
+    @Test func localReadsTakeTheSameTimeAtAnySize() async throws {
+        let (load, world) = (try MonthlyLoad(writes: "b=2TB/day", reads: "a=1/day,d=1/day"), try Self.world(["b", "a", "d"]))
+        var times = try await BillTimes(try #require(BillRun(load, world: world).layout(.replicated, for: load)), load: load, world: world)
+        let all = try await times.waiting().reads.flatMap { [$0.firstMs, $0.laterMs] }
+        #expect(all.allSatisfy { abs($0 / all[0] - 1) < 0.02 }, "\(all)")
+    }
+
     /// A mount reads ahead on both kinds, so uncached data arrives at about the same rate.
     @Test func anOnDemandRegionReadsAhead() async throws {
         let (load, world) = (try MonthlyLoad(writes: "b=96MiB/day", reads: "d=1/day"), try Self.world(["b", "d"]))

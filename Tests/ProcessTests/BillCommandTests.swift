@@ -18,6 +18,15 @@ extension Processes {
             #expect(result.status == 2 && result.errors.contains(expected) && result.output.isEmpty, "\(result.errors)")
         }
 
+        @Test func repeatedOptionsAddUp() throws {
+            let folder = FileManager.default.temporaryDirectory.appendingPathComponent("atoll-bill-\(UInt64.random(in: 0 ... .max))")
+            defer { try? FileManager.default.removeItem(at: folder) }
+            let line = "compare --map toy --json --writes north=2MB/day --writes east=2MB/day --reads east=1/day --reads south=1/day"
+            let result = LocalCluster.run(line.components(separatedBy: " ") + ["--report", folder.path])
+            let bill = try #require(LocalCluster.json(result)["bill"] as? [String: Any], "\(result.errors)")
+            #expect(["writes", "reads"].map { (bill[$0] as? [Any])?.count } == [2, 2])
+        }
+
         /// Bytes by link, as `from>to`, and the bytes in all chunk stores, as `stored`.
         private func counters(_ cluster: LocalCluster) async throws -> [String: Double] {
             var out: [String: Double] = [:]

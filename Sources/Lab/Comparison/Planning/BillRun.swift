@@ -125,6 +125,12 @@ package struct BillRun: Sendable {
         return links + writes
     }
 
+    private var trafficPrices: String {
+        let prices = world.map.links.map(\.dollarsPerGigabyte)
+        let (low, high) = (prices.min() ?? 0, prices.max() ?? 0)
+        return Figure.dollars(low) + (high > low ? " to " + Figure.dollars(high) : "")
+    }
+
     private var assumptions: [String] {
         let nodes = world.nodesPerRegion[home] ?? 1
         let regions = cluster.table.nearestFirst(from: home).map(\.name)
@@ -143,8 +149,8 @@ package struct BillRun: Sendable {
                 + "and a network file system one. Data stays for at least \(Figure.count(BillLayout.garbageMinutes)) minutes.",
             "Storage costs \(Figure.dollars(storagePrice ?? Self.standardStoragePrice)) per GB-month of each copy (--storage-price"
                 + (storagePrice == nil ? "; the list price of Amazon EBS gp3 in us-east-1)." : ").") + " A month has 30 days.",
-            "Traffic has the prices of the map \(world.map.name) (--map). Machines, free disk space, metadata and traffic within a region "
-                + "are not billed.",
+            "Traffic between regions costs \(trafficPrices) per GB (--map \(world.map.name); a map without prices gets $0.02). Machines, "
+                + "free disk space, metadata and traffic within a region are not billed.",
         ]
         if let layout = layout(.onDemand, for: load) {
             let cache = Bill.size(load.dataBytes / BillLayout.cacheShare / Double(nodes))

@@ -101,7 +101,8 @@ struct BillTimes {
         return (.init(region: write.region, durableMs: durable, replicatedMs: replicated), reads)
     }
 
-    /// The milliseconds that the steps take on a new mount.
+    /// The milliseconds that the steps take on a new mount. Mounting does not count: it sometimes takes a round trip more, which
+    /// extrapolation would multiply.
     private func run(_ steps: Steps, in region: String, isRead: Bool = false) async throws -> Double {
         var client = ScriptedClient(steps, title: "bill", kind: filesystem.kind, region: RegionID(region))
         client.mountRoot = .root
@@ -110,7 +111,7 @@ struct BillTimes {
         let place = CellPlace(filesystem: filesystem, inputs: InputSet(), stamp: ContentStamp(1))
         let result = await world.run([Cell(client, at: place)]) { _ in }[0]
         try Task.checkCancellation()
-        guard let done = result.cursor as? ScriptedClient, let began = done.began, let ended = done.ended else {
+        guard let done = result.cursor as? ScriptedClient, let began = done.opened, let ended = done.ended else {
             throw ComparisonError(
                 "cannot simulate the \(layout.kind.title) from \(region): \(result.gaveUp?.description ?? "no result"); "
                     + "check the bandwidth and loss of the map's links")

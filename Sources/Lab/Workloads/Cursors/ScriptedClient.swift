@@ -12,6 +12,8 @@ package struct ScriptedClient: ClientCursor {
     /// When it began, and when its last step succeeded.
     package private(set) var began: Instant?
     package private(set) var ended: Instant?
+    /// When its session was open.
+    package private(set) var opened: Instant?
     private let steps: [(operation: FileOperation, payload: Payload?)]
     private let patience: Duration
     private var deadline: Instant?
@@ -60,7 +62,7 @@ package struct ScriptedClient: ClientCursor {
     package mutating func complete(_ result: StepResult, took: Duration, now: Instant) {
         switch (stage, result) {
         case (.closing, _): stage = .finished
-        case (.opening, .sessionOpened): stage = .working
+        case (.opening, .sessionOpened): (stage, opened) = (.working, now)
         case (.pausing, _): stage = resumes
         case (.working, .done(let outcome)):
             if case .opened(let id, _) = outcome.value { handle = id }

@@ -1,6 +1,7 @@
 import Comparison
 import Console
 import Foundation
+import LocalCluster
 import Primitives
 import Reports
 import Workloads
@@ -36,7 +37,7 @@ package struct BillJob: Sendable {
 
     private func plan() throws -> (BillRun, ComparisonOptions) {
         let load = try usage("") { try MonthlyLoad(writes: writes, reads: reads) }
-        let whole = try usage("") { try SettingsLibrary.map(job.map ?? "aws") }
+        let whole = try usage("") { try SettingsLibrary.map(job.map ?? "aws", warn: RegionMapFile.warn) }
         let named =
             load.writes.map { ("--writes", $0.region) } + load.reads.map { ("--reads", $0.region) }
             + (job.primary.map { [("--primary", $0)] } ?? [])

@@ -106,8 +106,9 @@ struct Compare: AsyncParsableCommand {
             "--map-region": mapRegion.first, "--record": record, "--input": input, "--primary": primary, "--map": map, "--seconds": seconds,
             "--fault-seconds": faultSeconds, "--nfs": nfs, "--volume": volume, "--runs": runs, CompareOptionRules.command: command.first,
             "--regions": planning.regions, "--nodes-per-region": planning.nodesPerRegion, "--seed": planning.seed,
-            "--costs": planning.costs, "--clients": planning.clients, "--write-size": planning.writeSize, "--writes": bill.writes,
-            "--reads": bill.reads, "--storage-price": bill.storagePrice, "--keep-versions": bill.keepVersions,
+            "--costs": planning.costs, "--clients": planning.clients.first, "--write-size": planning.writeSize,
+            "--writes": bill.writes.first,
+            "--reads": bill.reads.first, "--storage-price": bill.storagePrice, "--keep-versions": bill.keepVersions,
         ]
         let flags = [
             "--live": live, "--simulated": simulated, "--both": both, "--no-faults": noFaults, "--keep": keep,

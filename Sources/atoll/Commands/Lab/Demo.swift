@@ -28,7 +28,7 @@ struct Demo: AsyncParsableCommand {
         compare.seconds = compare.seconds ?? seconds
         let (cluster, scope) = (compare.cluster, compare.scope)
         let others: [String?] = [cluster.dataDirectory, cluster.endpoint, cluster.tokenFile, cluster.caFile, scope.env, scope.workspace]
-        guard others.allSatisfy({ $0 == nil }), compare.map == nil, !compare.simulated, !compare.keep, compare.bill.writes == nil else {
+        guard others.allSatisfy({ $0 == nil }), compare.map == nil, !compare.simulated, !compare.keep, compare.bill.writes.isEmpty else {
             throw ValidationError("the demo uses its own temporary cluster and map; to choose, keep or simulate one, use `atoll compare`")
         }
         if compare.workload.isEmpty, compare.trace == nil, compare.command.isEmpty { compare.workload = DemoJob.workloads }

@@ -25,7 +25,7 @@ struct PlanningOptions: ParsableArguments {
             """)
     var advise = false
     @Option(help: "With --advise: clients per region as REGION=COUNT,… (default: one in each region).")
-    var clients: String?
+    var clients: [String] = []
     @Option(name: .customLong("write-size"), help: "With --advise: size of each commit, 1 byte to 16MiB (default 4KiB).")
     var writeSize: String?
 
@@ -35,7 +35,7 @@ struct PlanningOptions: ParsableArguments {
         simulation.costs = costs
         simulation.sweep = sweep.first
         simulation.advise = advise
-        simulation.clients = clients
+        simulation.clients = clients.isEmpty ? nil : clients.joined(separator: ",")
         simulation.writeSize = writeSize
         return simulation
     }
