@@ -118,7 +118,7 @@ OPTIONS = {
     "--workspace": Option("absent", LIVE, fails_with("absent"), "workspace"),
     "--env": Option("lab", LIVE, is_kept),
     "--keep": Option("", LIVE, is_kept),
-    "--seconds": Option("10", {"workload", "both"}, lambda run: "10 s" in str(run.report["notes"]), "seconds"),
+    "--seconds": Option("10", {"workload", "both"}, lambda run: "--seconds 10" in str(run.report["notes"]), "seconds"),
     "--record": Option("new.jsonl", {"workload", "both"}, lambda run: '"op":"stat"' in (run.folder / "new.jsonl").read_text()),
     "--nfs": Option("absent", LIVE - {"command"}, fails_with("absent"), "nfs"),
     "--volume": Option("absent", LIVE - {"command"}, fails_with("absent"), "volume"),

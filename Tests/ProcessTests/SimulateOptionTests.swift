@@ -87,7 +87,7 @@ extension Processes {
                 #expect(screen.contains("a stall above 1.00 s is an outage") && screen.contains("north (down)"), "\(screen)")
                 #expect(screen.contains(" s outage, "), "\(screen)")
                 let markdown = try String(contentsOf: folder.appendingPathComponent("out/simulation.md"), encoding: .utf8)
-                #expect(markdown.contains("| north (down) | "))
+                #expect(markdown.contains("| north (down) | ") && markdown.hasSuffix("\n    atoll simulate cluster.yaml --report out\n"))
                 let record = LocalCluster.json(run(["cluster.yaml", "--json"]))
                 let stall = try #require((record["stalls"] as? [[String: Any]])?.first)
                 #expect(stall["kind"] as? String == "nfs" && stall["region"] as? String == "north" && stall["outage"] as? Bool == true)

@@ -6,9 +6,10 @@ extension ComparisonReport {
         return "\(origin) Except for the sweep, results are for \(setting)."
     }
 
+    /// A run that was interrupted before its first result has only the map to go by.
+    var isMeasured: Bool { results.isEmpty ? !map.shaping.hasPrefix("simulated") : results.contains { $0.world == "live" } }
+
     private var origin: String {
-        // A run that was interrupted before its first result has only the map to go by.
-        let isMeasured = results.isEmpty ? !map.shaping.hasPrefix("simulated") : results.contains { $0.world == "live" }
         let world =
             prediction != nil ? "Measured and simulated" : isMeasured || program != nil ? "Measured on a running cluster" : "Simulated"
         if client ?? .modelledNFS != .modelledNFS, !results.isEmpty {

@@ -80,7 +80,8 @@ package struct Crossover: Codable, Sendable, Equatable {
         var out: [Crossover] = []
         for workload in report.workloads {
             for operation in report.operations(of: workload.name) {
-                guard WorkloadOperation(rawValue: operation)?.isContended != true,
+                // A failed lookup reports no round trips.
+                guard WorkloadOperation(rawValue: operation).map({ $0.isContended || $0 == .missing }) != true,
                     let nfs = line(report, workload.name, "nfs", operation, home, far.id),
                     let volume = line(report, workload.name, "volume", operation, home, far.id)
                 else { continue }

@@ -148,11 +148,12 @@ extension HTMLReport {
     }
 
     private func footer() -> String {
-        """
-        <footer><p>\(escape(report.software.name)) \(escape(report.software.version)) · \(escape(report.created)) · took \
-        \(Figure.duration(report.durationSeconds * 1_000)) · report schema \(report.schema)</p>
-        <p>To repeat this run: <code>\(escape(report.command))</code></p></footer>
+        let isVirtual = !report.isMeasured && report.program == nil && report.bill == nil
+        return """
+            <footer><p>\(escape(report.software.name)) \(escape(report.software.version)) · \(escape(report.created)) · took \
+            \(Figure.duration(report.durationSeconds * 1_000))\(isVirtual ? " of virtual time" : "") · report schema \(report.schema)</p>
+            <p>To repeat this run: <code>\(escape(report.command))</code></p></footer>
 
-        """
+            """
     }
 }

@@ -54,6 +54,7 @@ extension Advice {
         for (place, choice) in choices.enumerated() {
             let simulated = choice.simulated
             var marks = picks.filter { $0.choice == place }.map { $0.aim == .balanced ? "recommended" : $0.aim.rawValue }
+            if marks == ["fastest"] { marks = ["fastest with reload"] }
             if choice.outlives == 0 { marks.append("no failover") }
             if simulated == nil { marks.append("not simulated") }
             table.add([

@@ -1,7 +1,7 @@
 // Sweeps as tables and phrases, for the terminal and Markdown.
 extension Sweep {
     /// The first point as `rtt=20ms`, which the report's other sections describe. Nil if they describe the unchanged workloads.
-    var firstSetting: String? { parameter == Self.readsPerWrite ? nil : points.first.map { "\(parameter)=\($0.label)" } }
+    var firstSetting: String? { parameter == Self.readsPerWrite || points.isEmpty ? nil : "\(parameter)=\(label(0))" }
 
     var workloads: [(name: String, curves: [RegionCurve])] {
         curves.map { mean in (mean.workload, (regionCurves ?? []).filter { $0.workload == mean.workload }) }

@@ -44,6 +44,7 @@ struct SimulationReport {
             lines += ["", "## Seed \(record.seed)", "", "    \(record.repeatLine)", ""]
             lines += record.violations.map { "- \($0)" }
         }
+        lines += ["", "To repeat this run:", "", "    " + ShellWords.line(["atoll"] + CommandLine.arguments.dropFirst())]
         return lines.joined(separator: "\n") + "\n"
     }
 }
