@@ -29,10 +29,32 @@ extension FileSession {
         return (handle, attributes, outcome.cost)
     }
 
+    /// Removes a file, or with `recursive` a tree of any size, and returns the cost of the last step.
+    ///
+    /// A node removes a limited number of objects at a time, and fails with `tooLarge` while more are left. `partial` is called after
+    /// each such step.
+    @discardableResult
+    package func removeAll(_ path: FilePath, recursive: Bool = true, partial: () -> Void = {}) async throws(FileFailure) -> OperationCost {
+        try await repeatingRemoval(partial: partial) { () async throws(FileFailure) -> OperationCost in
+            try await perform(.remove(path: path, recursive: recursive)).cost
+        }
+    }
+
     /// Returns fewer than `length` bytes at the end of the file.
     package func read(_ handle: HandleID, offset: UInt64, length: Int) async throws(FileFailure) -> (data: ByteBuffer, cost: OperationCost)
     {
         let (outcome, data) = try await perform(.read(handle: handle, offset: offset, length: UInt32(length)), payload: nil)
         return (data ?? ByteBuffer(), outcome.cost)
     }
+}
+
+/// Repeats a recursive removal while it stops at the node's limit of objects, up to 100,000 times.
+package func repeatingRemoval<Value>(partial: () -> Void = {}, _ remove: () async throws(FileFailure) -> Value) async throws(FileFailure)
+    -> Value
+{
+    for _ in 1..<100_000 {
+        do throws(FileFailure) { return try await remove() } catch { guard error.code == .tooLarge else { throw error } }
+        partial()
+    }
+    return try await remove()
 }

@@ -167,8 +167,10 @@ final class PathSession: Sendable {
     func makeDirectory(_ path: FilePath) async throws { try await endpoint.perform(.makeDirectory(path: path, mode: 0o755, parents: true)) }
 
     func remove(_ path: FilePath, recursive: Bool) async throws {
-        _ = try await endpoint.perform(.remove(path: path, recursive: recursive), payload: nil, object: try await identity(path))
-
+        let object = try await identity(path)
+        _ = try await repeatingRemoval { () async throws(FileFailure) -> FileReply in
+            try await endpoint.perform(.remove(path: path, recursive: recursive), payload: nil, object: object)
+        }
     }
 
     func rename(_ source: FilePath, to destination: FilePath, overwrite: Bool) async throws {

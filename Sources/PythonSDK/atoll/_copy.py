@@ -69,7 +69,7 @@ def _merge(files: Files, session: Session, source: str, destination: str) -> Non
                 pending.append((path, target))
             else:
                 session.perform("rename", source=path, target=target)
-    session.perform("remove", path=scratch, recursive=True)
+    session.remove(scratch, recursive=True)
 
 
 def _name_in_target(source: _names.PathLike) -> str:

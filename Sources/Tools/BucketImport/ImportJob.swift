@@ -76,12 +76,12 @@ package struct ImportJob: Sendable {
         defer { progress.end() }
         let hadUploads = try await session.find(.s3Staging) != nil
         let isResumed = try await session.find(staged.directory) != nil
-        if isResumed, damaged.hasAny(in: staged.directory) { try await session.perform(.remove(path: staged.directory, recursive: true)) }
+        if isResumed, damaged.hasAny(in: staged.directory) { try await session.removeAll(staged.directory) }
         let hasCheckpoints = try await copyAll(isFirst: isEmpty(destination), isResumed: isResumed)
         var totals = Totals()
         try await source.forEachPage { try await publish($0, &totals) }
         if try await session.find(staged.directory) != nil {
-            try await session.perform(.remove(path: hadUploads || hasCheckpoints ? staged.directory : .s3Staging, recursive: true))
+            try await session.removeAll(hadUploads || hasCheckpoints ? staged.directory : .s3Staging)
         }
         let receipt = try await commit(
             CommitOptions(ifUnchanged: true, message: options.message ?? "import of \(source.url.prefix(1_000))"))

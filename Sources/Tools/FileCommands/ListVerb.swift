@@ -21,6 +21,9 @@ extension FilesystemVerb {
         }
     }
 
+    /// The objects that a node removes in one step.
+    private static let removalStep = 100_000
+
     /// On a terminal a table; in a pipe the paths, one a line.
     package func list(_ name: String, _ text: String, version: VersionReference?, json: Bool) async throws {
         let path = try path(text)
@@ -63,10 +66,15 @@ extension FilesystemVerb {
                     throw CommandFailure(
                         operation, files.shown(path), "it is a directory", hint: "add -r to remove it and its contents")
                 }
+                var steps = 0
+                defer { if steps > 0, Terminal.errorIsTerminal { Terminal.progress("") } }
                 try await files.names.run(path) {
-                    try await files.within(.seconds(600)).perform(.remove(path: path, recursive: recursive))
+                    try await files.within(.seconds(600)).removeAll(path, recursive: recursive) {
+                        steps += 1
+                        if Terminal.errorIsTerminal { Terminal.progress("\(operation)  \(steps * Self.removalStep) objects") }
+                    }
                 }
-                return try await files.commit(kind, commit)
+                return try await files.commit(kind, commit, files: steps * Self.removalStep)
             }
             if json, let receipt { return Receipts.show(receipt, since: clock, json: true) }
             Terminal.line("\(Terminal.escaped(path.description)) was deleted successfully!")

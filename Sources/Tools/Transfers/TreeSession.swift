@@ -41,6 +41,9 @@ package struct TreeSession: Sendable {
         try await client.perform(operation, session: id, payload: payload, within: .seconds(120)).outcome.value
     }
 
+    /// Removes a tree of any size.
+    package func removeAll(_ path: FilePath) async throws { try await ServerSession(client, id: id, within: .seconds(120)).removeAll(path) }
+
     /// Performs an operation and extracts its result.
     package func query<Value>(_ operation: FileOperation, _ extract: (FileValue) -> Value?) async throws -> Value {
         guard let value = extract(try await perform(operation)) else {

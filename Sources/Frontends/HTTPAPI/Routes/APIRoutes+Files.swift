@@ -104,7 +104,7 @@ extension APIRoutes {
         let commit = try CommitOptions(request)
         let isRecursive = try request.flag("recursive")
         return try await changeFile(request, path) { change in
-            let cost = try await change.session.perform(.remove(path: path, recursive: isRecursive)).cost
+            let cost = try await change.session.removeAll(path, recursive: isRecursive)
             return try await change.finish(commit, bytes: 0, cost: cost)
         }
     }

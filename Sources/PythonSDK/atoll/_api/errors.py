@@ -12,6 +12,10 @@ class RefusedError(exception.ServiceError):
     """The node is overloaded, or has discarded an upload in a change of leader."""
 
 
+class TooLargeError(exception.InvalidError):
+    """A limit of the node was exceeded. A recursive removal has then removed a part of the tree."""
+
+
 _BY_CODE: dict[str, type[exception.Error]] = {
     "not_found": exception.NotFoundError,
     "stale": exception.NotFoundError,
@@ -23,6 +27,7 @@ _BY_CODE: dict[str, type[exception.Error]] = {
     "read_only": exception.PermissionDeniedError,
     "no_space": exception.ResourceExhaustedError,
     "quota_exceeded": exception.ResourceExhaustedError,
+    "too_large": TooLargeError,
     "corrupt": exception.DataLossError,
     "io_error": exception.ExecutionError,
     "unavailable": exception.ServiceError,

@@ -177,7 +177,7 @@ class Files:
     def remove(self, path: str, *, recursive: bool) -> Receipt | None:
         if path == "/":
             raise InvalidError(f"cannot remove the root directory of {self.record.label}; remove its entries, or delete the file system")
-        return self._unlink(path, lambda session: session.perform("remove", path=path, recursive=recursive))
+        return self._unlink(path, lambda session: session.remove(path, recursive=recursive))
 
     def rename(self, source: str, target: str) -> Receipt | None:
         return self._unlink(source, lambda session: session.perform("rename", source=source, target=target), target)

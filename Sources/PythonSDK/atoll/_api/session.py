@@ -14,6 +14,8 @@ from .transport import JSON, TRANSIENT, Request, Transport
 
 # How long a node keeps the staged changes of a client that was killed.
 _IDLE_LIMIT_MS = 120_000
+_REMOVAL_STEPS = 100_000
+_REMOVAL_TIMEOUT_S = 120
 _MESSAGE_BYTES = 4_000
 # Completes "cannot … Volume 'name'".
 _VERBS = {
@@ -102,6 +104,17 @@ class Session:
                 self.perform("make_directory", path=path, parents=True)
                 return
         self.perform("make_directory", path=path, parents=True)
+
+    def remove(self, path: str, *, recursive: bool) -> None:
+        """A node removes a limited number of objects at a time, so a large tree takes several steps."""
+        if not recursive:
+            self.perform("remove", path=path, recursive=False)
+            return
+        for _ in range(_REMOVAL_STEPS - 1):
+            with contextlib.suppress(errors.TooLargeError):
+                self.perform("remove", path=path, recursive=True, timeout=_REMOVAL_TIMEOUT_S)
+                return
+        self.perform("remove", path=path, recursive=True, timeout=_REMOVAL_TIMEOUT_S)
 
     def stat(self, path: str, *, follow_links: bool = True) -> JSON | None:
         try:
