@@ -1,9 +1,12 @@
 """`atoll volume import`."""
 
+import gzip
+import http.server
 import json
 import os
 import signal
 import subprocess
+import threading
 from urllib.parse import quote
 
 import pytest
@@ -212,3 +215,28 @@ def test_an_object_that_changes_between_the_passes_is_copied_again(job, proxy):
     proxy.answer = replace_before_the_last_listing
     job.deployment.json("volume", "import", job.name, job.source, variables=proxy.variables)
     assert job.tree() == {"a": b"new", "b": b"same", "c": b"added"}
+
+
+def test_a_gzip_encoded_object_keeps_its_stored_bytes(job):
+    """Unless a request accepts gzip, Google Cloud Storage decompresses such an object and ignores Range."""
+    stored = gzip.compress(b"row\n" * 100_000)
+    entry = f'<Key>data/a.csv</Key><LastModified>2024-01-01T00:00:00.000Z</LastModified><ETag>"1"</ETag><Size>{len(stored)}</Size>'
+
+    class Bucket(http.server.BaseHTTPRequestHandler):
+        def do_GET(self):
+            status, body = 200, f"<ListBucketResult><Contents>{entry}</Contents></ListBucketResult>".encode()
+            if self.path.endswith("/a.csv"):
+                status, body = (206, stored) if "gzip" in self.headers.get("accept-encoding", "") else (200, gzip.decompress(stored))
+            self.send_response(status)
+            self.send_header("content-length", str(len(body)))
+            if status == 206:
+                self.send_header("content-encoding", "gzip")
+            self.end_headers()
+            self.wfile.write(body)
+
+    with http.server.ThreadingHTTPServer(("127.0.0.1", 0), Bucket) as server:
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        variables = job.server.variables | {"AWS_ENDPOINT_URL": f"http://127.0.0.1:{server.server_port}"}
+        job.deployment.cli("volume", "import", job.name, job.source, variables=variables)
+        server.shutdown()
+    assert job.tree() == {"a.csv": stored}

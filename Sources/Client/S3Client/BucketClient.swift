@@ -28,6 +28,8 @@ package struct BucketClient: Sendable {
 
     package let address: BucketAddress
     private let connection: BucketConnection
+    /// Whether other programs wrote the objects, which may then have a `Content-Encoding`.
+    private var isForeign = false
 
     /// Checks that there are credentials, but sends nothing.
     package init(_ address: BucketAddress, credentialsFile: String? = nil, retry: Retry) throws(BucketFailure) {
@@ -43,6 +45,7 @@ package struct BucketClient: Sendable {
         }
         self.address = address
         connection = try BucketConnection(address, keys: keys, retry: retry)
+        isForeign = true
     }
 
     package var isAnonymous: Bool { connection.keys == nil }
@@ -70,6 +73,7 @@ package struct BucketClient: Sendable {
     package func get(_ key: String, range: Range<UInt64>? = nil, ifMatch: String? = nil) throws(BucketFailure) -> ByteBuffer? {
         var call = Call(method: .GET, key: key, responseLimit: max(range?.count ?? 1 << 30, 64 << 10))
         call.headers["if-match"] = ifMatch
+        call.acceptsGzip = isForeign && range != nil
         call.headers["range"] = range.map { "bytes=\($0.lowerBound)-\($0.upperBound - 1)" }
         do throws(BucketFailure) { return try sendUnlessMissing(call) } catch {
             guard error.status == 416 else { throw error }
@@ -84,7 +88,8 @@ package struct BucketClient: Sendable {
             guard error.status == 404 else { throw error }
             return nil
         }
-        guard let size = headers.first(name: "content-length").flatMap({ UInt64($0) }) else {
+        let length = headers.first(name: "x-goog-stored-content-length") ?? headers.first(name: "content-length")
+        guard let size = length.flatMap({ UInt64($0) }) else {
             throw BucketFailure("\(address.origin) did not return the object's size")
         }
         let modified = headers.first(name: "last-modified").flatMap { WallTime(httpDate: $0) }

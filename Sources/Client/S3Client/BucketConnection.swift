@@ -18,6 +18,8 @@ final class BucketConnection: Sendable {
         var headers: [String: String] = [:]
         var body: [UInt8] = []
         var responseLimit = 16 << 20
+        /// Without this, Google Cloud Storage decompresses an object that is stored with `Content-Encoding: gzip`, and ignores `Range`.
+        var acceptsGzip = false
     }
 
     private static let transientCodes: Set<String> = [
@@ -85,7 +87,9 @@ final class BucketConnection: Sendable {
 
     private func sendOnce(_ call: Call, payload: String) throws(BucketFailure) -> BucketExchange.Response {
         let address = current.withLock { $0 }
-        let headers = try signedHeaders(call, payload: payload, address)
+        var headers = try signedHeaders(call, payload: payload, address)
+        // Not signed, because proxies rewrite it.
+        if call.acceptsGzip { headers.add(name: "accept-encoding", value: "gzip") }
         let url = address.origin + address.path(call.key) + (call.query.isEmpty ? "" : "?" + SignatureV4.canonicalQuery(call.query))
         let response: BucketExchange.Response
         do {
