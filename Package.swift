@@ -252,8 +252,7 @@ let package = Package(
             "CSIDriver",
             [
                 "CLinux", "Primitives", "FileAPI", "APISchema", "FileService", "APIClient", "Console", "LocalCluster", "MountHost",
-                httpClient,
-                nioCore, nioHTTP1, nioHTTP2, nioPosix, nioSSL,
+                "FileCommands", httpClient, nioCore, nioHTTP1, nioHTTP2, nioPosix, nioSSL,
             ]),
         tool(
             "Experiments",

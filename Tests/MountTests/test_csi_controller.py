@@ -91,6 +91,15 @@ def test_a_claim_is_created_mounted_expanded_and_deleted(cluster, kubelet, call,
     cluster.cli(kind, "delete", claim["name"], "--yes")
 
 
+def test_a_storage_class_sets_the_retention(cluster, call, claim):
+    for wrong in ({"keepVersions": "0"}, {"keepFor": "0s"}, {"keepFor": "week"}, {"kind": "nfs", "keepVersions": "2"}):
+        with fails("INVALID_ARGUMENT", "keep"):
+            call("CreateVolume", **claim, parameters=entries(wrong))
+    volume = call("CreateVolume", **claim, parameters=entries({"keepVersions": "2", "keepFor": "12h"})).volume
+    assert "the last 2 versions, for up to 12h" in cluster.cli("volume", "status", claim["name"]).stdout
+    call("DeleteVolume", volume_id=volume.volume_id, secrets=claim["secrets"])
+
+
 def test_it_deletes_only_what_it_has_created_and_nobody_has_renamed(cluster, call, claim, volume):
     for handle in (volume.name, volume.id):
         call("DeleteVolume", volume_id=handle, secrets=claim["secrets"])

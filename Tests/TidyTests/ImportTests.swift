@@ -66,7 +66,10 @@ import Testing
             "Console",
             "PacketRouter", "LocalCluster", "FileCommands",
         ],
-        "CSIDriver": ["CLinux", "Primitives", "FileAPI", "APISchema", "FileService", "APIClient", "Console", "LocalCluster", "MountHost"],
+        "CSIDriver": [
+            "CLinux", "Primitives", "FileAPI", "APISchema", "FileService", "APIClient", "Console", "LocalCluster", "MountHost",
+            "FileCommands",
+        ],
         "Experiments": [
             "Primitives", "FileAPI", "APISchema", "FileService", "FileTrace", "Storage", "APIClient", "FUSEMount", "Workloads", "Reports",
             "Simulation", "Comparison", "StorageSimulation", "Console", "LocalCluster", "MountHost", "NodeAPI", "NodeRuntime",

@@ -8,7 +8,7 @@ import Primitives
 /// Field numbers are those of csi.proto.
 package struct ControllerPlugin: Sendable {
     /// The attributes that a StorageClass may set.
-    private static let parameters = ["kind", "environment", "region", "owner", "mode", "commitEvery"]
+    private static let parameters = ["kind", "environment", "region", "owner", "mode", "commitEvery", "keepVersions", "keepFor"]
 
     private let identity: PluginIdentity
     private let cluster: ClusterAccess
@@ -55,6 +55,8 @@ package struct ControllerPlugin: Sendable {
         }
         guard capacity.admits(quota) else { throw RPCError(.alreadyExists, "\(attributes.label) exists already, with another quota") }
         context["id"] = id.description
+        // They have taken effect, and a node plugin of an older release would refuse them.
+        for key in ["keepVersions", "keepFor"] { context[key] = nil }
         let entries = context.sorted { $0.key < $1.key }.map { ProtobufField.message(3, [.string(1, $0.key), .string(2, $0.value)]) }
         return [.message(1, [.number(1, quota ?? 0), .string(2, VolumeHandle(id: id, name: name).text)] + entries)]
     }

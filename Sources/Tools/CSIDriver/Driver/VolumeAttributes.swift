@@ -1,12 +1,13 @@
 import APIClient
 import FileAPI
+import FileCommands
 import Primitives
 
 /// The `volumeAttributes` of an inline volume or a PersistentVolume. A pod's author chooses them, so none names a host or a local path.
 struct VolumeAttributes: Sendable {
     private static let known = [
         "name", "kind", "environment", "create", "subPath", "readOnly", "version", "follow", "commitEvery", "id", "region", "owner", "mode",
-        "passthrough", "warm",
+        "passthrough", "warm", "keepVersions", "keepFor",
     ]
 
     /// The attributes without those that Kubernetes adds.
@@ -25,16 +26,18 @@ struct VolumeAttributes: Sendable {
     let warms: Bool
     /// Selects the file system in place of its name. The controller sets it.
     let id: FilesystemID?
-    /// The next three apply to what the driver creates.
+    /// The next four apply to what the driver creates.
     let region: RegionID?
     let owner: (user: UInt32, group: UInt32)?
     let mode: UInt32?
+    let retention: RetentionChange
 
     var label: String { "\(kind.word)/\(name)" }
 
     var newFilesystem: NewFilesystem {
         var new = NewFilesystem(kind: kind, name: name, environment: environment, region: region, mode: .createIfMissing)
         (new.rootOwner, new.rootGroup, new.rootMode) = (owner?.user, owner?.group, mode)
+        new.retention = retention
         return new
     }
 
@@ -72,11 +75,21 @@ struct VolumeAttributes: Sendable {
             return (user, group)
         }
         mode = try value("mode", "permissions in octal, such as 770") { UInt32($0, radix: 8).flatMap { $0 <= 0o7777 ? $0 : nil } }
+        let versions = try value("keepVersions", "1 to \(Retention.versionRange.upperBound)") { text -> UInt32? in
+            UInt32(text).flatMap { Retention.versionRange.contains($0) ? $0 : nil }
+        }
+        let age = try value("keepFor", "a duration such as 12h or 30d, or forever") { text -> UInt64? in
+            text == "forever" ? 0 : (try? RetentionText.seconds(text, "keepFor", "csi")).flatMap { $0 > 0 ? $0 : nil }
+        }
+        retention = RetentionChange(versions: versions, ageSeconds: age)
         usesPassthrough = try value("passthrough", "true or false") { Bool($0) } ?? false
         warms = try value("warm", "true or false") { Bool($0) } ?? false
         guard !warms || follows else { throw RPCError(.invalidArgument, "the attribute warm requires follow") }
         guard !usesPassthrough || kind == .volume && isReadOnly else {
             throw RPCError(.invalidArgument, "the attribute passthrough is for volumes, and requires readOnly, version or follow")
+        }
+        guard kind == .volume || retention.isEmpty else {
+            throw RPCError(.invalidArgument, "the attributes keepVersions and keepFor are for volumes; remove them, or change kind")
         }
         guard !follows || version == nil else {
             throw RPCError(.invalidArgument, "the attributes version and follow exclude each other; remove one")
