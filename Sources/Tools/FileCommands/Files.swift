@@ -75,6 +75,15 @@ package struct Files: FileSession {
         }
     }
 
+    /// Nil if there is no such directory.
+    func listIfPresent(_ path: FilePath) async throws -> [FileEntry]? {
+        do {
+            return try await list(path)
+        } catch let failure as FileFailure where failure.code == .notFound || failure.code == .notDirectory {
+            return nil
+        }
+    }
+
     /// Commits a volume's staged changes; a network file system has none. The timeout grows with the number of `files`.
     func commit(_ kind: FilesystemKind, _ options: CommitOptions, files: Int = 0) async throws -> CommitReceipt? {
         guard kind == .volume else { return nil }

@@ -64,7 +64,7 @@ enum LocalAttributes {
 /// A local file that is written from front to back; runs of zeros become holes.
 struct SparseWriter {
     private let descriptor: Int32
-    private var offset: UInt64 = 0
+    private(set) var offset: UInt64 = 0
     private var endsInHole = false
     private static let block = 4_096
 
@@ -88,6 +88,9 @@ struct SparseWriter {
         offset += UInt64(bytes.count)
         return true
     }
+
+    /// Leaves a hole up to `end`.
+    mutating func skip(to end: UInt64) { if end > offset { (offset, endsInHole) = (end, true) } }
 
     /// Gives the file its size, which a hole at its end has not.
     func finish() -> Bool { !endsInHole || ftruncate(descriptor, off_t(offset)) == 0 }

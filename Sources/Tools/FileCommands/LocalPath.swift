@@ -29,16 +29,47 @@ struct LocalPath: Sendable {
     }
 
     /// Whether the name is taken, also by a dangling symbolic link.
-    var exists: Bool { fileType(followLinks: false) != nil }
-    var isDirectory: Bool { fileType(followLinks: true) == S_IFDIR }
+    var exists: Bool { status(followLinks: false) != nil }
+    var isDirectory: Bool { status(followLinks: true)?.isDirectory == true }
+    /// Whether this is the directory in which `atoll up` keeps a cluster, with its secrets and its nodes' data.
+    var holdsCluster: Bool { ["cluster.json", "admin-token"].allSatisfy { appending(Array($0.utf8)).exists } }
 
-    private func fileType(followLinks: Bool) -> mode_t? {
+    func status(followLinks: Bool) -> FileStatus? {
         guard !bytes.isEmpty, let directory = DirectoryAlias(parent) else { return nil }
         defer { directory.release() }
+        return FileStatus(bytes: directory.entry(name), followLinks: followLinks)
+    }
+
+    /// The entries of a directory, sorted. Nil with `errno` set if any part of it cannot be read.
+    func names() -> [[UInt8]]? {
+        guard let directory = DirectoryAlias(self) else { return nil }
+        defer { directory.release() }
+        guard let stream = opendir(directory.path) else { return nil }
+        defer { closedir(stream) }
+        var names: [[UInt8]] = []
+        while true {
+            errno = 0
+            guard let entry = readdir(stream) else { return errno == 0 ? names.sorted { $0.lexicographicallyPrecedes($1) } : nil }
+            let name = withUnsafeBytes(of: &entry.pointee.d_name) { Array($0.prefix { $0 != 0 }) }
+            if !name.elementsEqual(".".utf8), !name.elementsEqual("..".utf8) { names.append(name) }
+        }
+    }
+
+    /// Removes a file, a link or an empty directory. Returns false with `errno` set if it is still there.
+    func remove(isDirectory: Bool) -> Bool {
+        guard let directory = DirectoryAlias(parent) else { return false }
+        defer { directory.release() }
         let path = directory.entry(name)
-        var status = stat()
-        guard (followLinks ? stat(path, &status) : lstat(path, &status)) == 0 else { return nil }
-        return status.st_mode & S_IFMT
+        return (isDirectory ? rmdir(path) : unlink(path)) == 0 || errno == ENOENT
+    }
+
+    /// Gives the owner of a read-only directory the right to change its entries.
+    func allowChanges() {
+        guard let status = status(followLinks: false), status.isDirectory, status.permissions & 0o700 != 0o700,
+            let directory = DirectoryAlias(parent)
+        else { return }
+        defer { directory.release() }
+        chmod(directory.entry(name), status.permissions | 0o700)
     }
 
     /// Creates the directory and its missing parents. An existing entry of any type counts as success.
@@ -56,6 +87,10 @@ struct LocalPath: Sendable {
     }
 
     static func terminated(_ bytes: [UInt8]) -> [CChar] { bytes.map { CChar(bitPattern: $0) } + [0] }
+}
+
+extension LocalPath {
+    init(_ text: String) { self.init(bytes: Array(text.utf8)) }
 }
 
 /// A UTF-8 path of a local directory that leaves room for one more name within PATH_MAX.

@@ -11,6 +11,9 @@ import Synchronization
 final class LocalReader: Sendable {
     private let descriptor: Int32
     private let isOwn: Bool
+    /// A regular file. It is read up to the size that it had when it was opened.
+    private let content: LocalContent?
+    private let truncated = Atomic(false)
     private let name: String
     private let operation: String
     /// Nil where there are no holes.
@@ -24,23 +27,39 @@ final class LocalReader: Sendable {
         self.operation = operation
         name = "standard input"
         isOwn = false
+        content = nil
         extents = nil
     }
 
     /// Nil where it can not be opened; `errno` says why.
-    init?(_ path: String, _ status: FileStatus, _ operation: String) {
+    init?(pipe path: String, _ operation: String) {
         descriptor = open(path, O_RDONLY | O_CLOEXEC)
         self.operation = operation
         name = path
         isOwn = true
-        extents = descriptor >= 0 && status.isFile && status.isThin ? LocalExtents(descriptor, size: status.size) : nil
+        content = nil
+        extents = nil
         if descriptor < 0 { return nil }
+    }
+
+    init(_ content: LocalContent, name: String, _ operation: String) {
+        descriptor = content.descriptor
+        self.operation = operation
+        self.name = name
+        self.content = content
+        isOwn = false
+        extents = content.status.isThin ? LocalExtents(content.descriptor, size: content.status.size) : nil
     }
 
     deinit { if isOwn, descriptor >= 0 { close(descriptor) } }
 
-    /// Bytes that `buffers` gives.
-    func length(_ status: FileStatus) -> UInt64? { status.isFile ? extents?.encodedBytes ?? status.size : nil }
+    /// Nil for a stream, and for an empty file: those in /proc have content but no size.
+    private var size: UInt64? { content.flatMap { $0.status.size > 0 ? $0.status.size : nil } }
+    /// The number of bytes that `buffers` gives, if that is known.
+    var length: UInt64? { extents?.encodedBytes ?? size }
+    /// Whether `buffers` failed because the file shrank.
+    var wasTruncated: Bool { truncated.load(ordering: .relaxed) }
+    var truncation: CommandFailure { CommandFailure(operation, name, "it was truncated while being read", hint: "retry the upload") }
 
     struct Buffers: AsyncSequence, Sendable {
         let reader: LocalReader
@@ -61,18 +80,18 @@ final class LocalReader: Sendable {
             }
 
             mutating func next() async throws -> ByteBuffer? {
-                guard let extents = reader.extents else {
-                    let buffer = try await reader.read(LocalReader.pieceBytes, at: nil)
-                    if let buffer { reader.count(buffer.readableBytes, in: progress) }
-                    return buffer
+                if let extents = reader.extents {
+                    guard !isOver else { return nil }
+                    guard left > 0 else { return begin(extents) }
+                } else {
+                    left = (reader.size ?? .max) - offset
+                    guard left > 0 else { return nil }
                 }
-                guard !isOver else { return nil }
-                guard left > 0 else { return begin(extents) }
-                guard
-                    let buffer = try await reader.read(
-                        left < UInt64(LocalReader.pieceBytes) ? Int(left) : LocalReader.pieceBytes, at: offset)
-                else {
-                    throw CommandFailure(reader.operation, reader.name, "it was truncated while being read", hint: "retry the upload")
+                let limit = Int(Swift.min(left, UInt64(LocalReader.pieceBytes)))
+                guard let buffer = try await reader.read(limit, at: reader.content == nil ? nil : offset) else {
+                    guard reader.length != nil else { return nil }
+                    reader.truncated.store(true, ordering: .relaxed)
+                    throw reader.truncation
                 }
                 offset += UInt64(buffer.readableBytes)
                 left -= UInt64(buffer.readableBytes)
@@ -157,7 +176,6 @@ struct LocalExtents: Sendable {
             found.append(UInt64(begin)..<min(UInt64(end), size))
             offset = end
         }
-        lseek(descriptor, 0, SEEK_SET)
         found.removeAll { $0.isEmpty }
         guard found != [0..<size] else { return nil }
         data = found

@@ -1,11 +1,10 @@
 import APIClient
-package import APISchema
+import APISchema
 import Console
 package import FileAPI
 import FileService
 import Foundation
-package import LocalCluster
-import NIOCore
+import LocalCluster
 import Primitives
 
 /// `put`: files, directories with all that is in them, or the standard input (`-`).
@@ -13,20 +12,23 @@ package struct PutVerb: Sendable {
     let verb: FilesystemVerb
     private let sources: [String]
     private let remote: String
-    /// Whether the user gave --force.
-    private let isForced: Bool
-    let commit: CommitOptions
-    /// A session that stays open: nothing is committed.
-    let stage: SessionID?
+    private let hasDestination: Bool
+    let options: TransferOptions
+    private let commit: CommitOptions
+    /// Whether the upload goes into the region's staging session, and is not committed.
+    private let stages: Bool
 
     /// `paths` are the sources and, if there are two or more, the destination.
-    package init(_ verb: FilesystemVerb, paths: [String], force: Bool, commit: CommitOptions = CommitOptions(), stage: SessionID? = nil) {
+    package init(
+        _ verb: FilesystemVerb, paths: [String], _ options: TransferOptions, commit: CommitOptions = CommitOptions(), stages: Bool = false
+    ) {
         self.verb = verb
         sources = paths.count > 1 ? Array(paths.dropLast()) : paths
         remote = paths.count > 1 ? paths[paths.count - 1] : "/"
-        isForced = force
+        hasDestination = paths.count > 1
+        self.options = options
         self.commit = commit
-        self.stage = stage
+        self.stages = stages
     }
 
     /// A local thing and the place for it.
@@ -34,23 +36,36 @@ package struct PutVerb: Sendable {
         var local: String
         var remote: FilePath
         var status: FileStatus
+        /// The user named it, so a symbolic link is followed and it must not vanish.
+        var isSource = false
     }
 
-    private static let concurrency = 8
-    private static let attempts = 5
+    static let directoryHint = "add --delete to replace a directory inside the tree"
     private var operation: String { verb.operation }
 
     /// Whether stored files are replaced. A network file system needs no flag for that.
-    var force: Bool { isForced || verb.kind == .nfs }
+    var force: Bool { options.force || verb.kind == .nfs }
 
-    package func check() throws {
+    private func check() throws {
         guard sources.count == 1 || !sources.contains("-") else {
             throw CommandFailure.usage(operation, "-", "the standard input must be the only source")
         }
+        if sources == ["-"] { try options.requireNoneForStream(operation) }
         for source in sources { try check(source) }
         var names: Set<[UInt8]> = []
         for source in sources where !names.insert(Self.name(of: source)).inserted {
             throw CommandFailure.usage(operation, source, "another source has the same name", hint: "upload them separately")
+        }
+        guard !stages || !options.deletes && !options.isDryRun else {
+            throw CommandFailure.usage(
+                operation, "--stage", "it cannot be combined with --delete or --dry-run, because a staging session may be outdated")
+        }
+        guard options.deletes else { return }
+        guard hasDestination, !remote.isEmpty else {
+            throw CommandFailure.usage(operation, "--delete", "it needs a destination", hint: "add the stored directory, or / for the root")
+        }
+        guard sources.contains(where: { FileStatus($0)?.isDirectory == true }) else {
+            throw CommandFailure.usage(operation, "--delete", "it needs a directory as the source")
         }
     }
 
@@ -76,32 +91,59 @@ package struct PutVerb: Sendable {
         }
     }
 
-    /// Returns what was stored, and the receipt where it was committed.
-    package func run(_ filesystem: FilesystemReport, _ connection: Connection) async throws -> (
-        totals: TransferTotals, receipt: CommitReceipt?
-    ) {
-        Interruption.watch(operation, left: left)
-        if let stage {
-            let names = FailureNames(filesystem, operation)
-            let stored = try await names.run { try await store(Files(connection, names, session: stage)) }
-            return (stored, nil)
+    /// Uploads to the file system `name`, and prints the result.
+    package func run(on name: String) async throws {
+        try check()
+        try await verb.run { connection in
+            let filesystem = try await verb.find(name, connection)
+            if stages {
+                let session = try await StagedSessions(connection, operation).open(filesystem, to: .stage)
+                Interruption.watch(operation, left: left)
+                let names = FailureNames(filesystem, operation)
+                let stored = try await names.run { try await store(Files(connection, names, session: session)) }
+                return Terminal.line("Staged \(stored.summary). `atoll volume commit \(name)` publishes them.")
+            }
+            Interruption.watch(operation, left: left)
+            let start = ContinuousClock.now
+            let (stored, receipt) = try await verb.session(filesystem, connection, readOnly: options.isDryRun) {
+                (files: Files) async throws -> (TransferTotals, CommitReceipt?) in
+                let stored = try await store(files)
+                if options.isDryRun { return (stored, nil) }
+                return (stored, verb.kind == .volume ? try await publish(stored, files) : nil)
+            }
+            guard let receipt else { return stored.show("Wrote", options) }
+            Receipts.show(receipt, since: start, json: options.json, upload: stored)
         }
-        return try await verb.session(filesystem, connection, readOnly: false) { files in
-            let stored = try await store(files)
-            if verb.kind == .volume { Interruption.leaves("outcome unknown: its commit had begun; see `atoll volume history`") }
-            return (stored, try await files.commit(verb.kind, commit, files: stored.files + stored.unchanged))
-        }
+    }
+
+    private func publish(_ stored: TransferTotals, _ files: Files) async throws -> CommitReceipt? {
+        let destination = try verb.path(remote)
+        let roots = sources.count == 1 ? [destination] : sources.map { destination.appending(Self.name(of: $0)) }
+        let check = options.deletes ? try await MirrorCheck(files, source(for: destination), roots: roots) : nil
+        Interruption.leaves("outcome unknown: its commit had begun; see `atoll volume history`")
+        let receipt = try await files.commit(.volume, commit, files: stored.files + stored.unchanged + stored.deleted)
+        if let receipt { try await check?.confirm(receipt) }
+        return receipt
+    }
+
+    private func source(for destination: FilePath) -> LocalSource {
+        LocalSource(rules: options.rules, depth: destination.components.count, operation: operation)
     }
 
     /// What there is after an interruption.
     private var left: String {
+        if options.isDryRun { return "nothing was changed" }
         if verb.kind == .nfs { return "completed uploads were kept; partial files were discarded" }
-        return stage == nil ? "nothing was committed" : "fully uploaded files remain staged"
+        return stages ? "fully uploaded files remain staged" : "nothing was committed"
     }
 
     private func store(_ files: Files) async throws -> TransferTotals {
         let destination = try verb.path(remote)
         if sources == ["-"] { return try await storeInput(files, destination) }
+        if force, !stages, verb.kind == .volume, sources.contains(where: { FileStatus($0)?.isDirectory == true }) {
+            // What is skipped or deleted is decided against the newest version.
+            try await files.perform(.reload(.latest, discard: false))
+        }
         let existing = try await files.stat(destination)
         let isDirectory = remote.hasSuffix("/") || destination.isRoot || existing?.type == .directory
         guard isDirectory || sources.count == 1 else {
@@ -109,28 +151,62 @@ package struct PutVerb: Sendable {
                 operation, files.shown(destination), "with several sources, the destination must be a directory",
                 hint: "end it in /, or add / as the last argument")
         }
-        let roots = try sources.map { (source: String) throws -> Item in
-            guard let status = FileStatus(source) else {
-                throw CommandFailure(operation, source, "there is no such local file or directory")
-            }
-            let keepsName = sources.count > 1 || (isDirectory && !status.isDirectory)
-            return Item(local: source, remote: keepsName ? destination.appending(Self.name(of: source)) : destination, status: status)
-        }
-        if !isDirectory, existing != nil, !isForced { try refuseSecondSource(destination, files) }
-        var totals = TransferTotals(bytes: 0, files: 0)
-        for root in roots where root.status.isDirectory {
-            let targetExists = try await (root.remote == destination ? existing : files.stat(root.remote)) != nil
-            if try await files.client.acceptsBatches(files.session) {
-                let mayLackContent = force && targetExists ? try await files.client.mayLackContent(files.filesystem) : false
-                let upload = try TreeUpload(self, files, root: root, targetExists: targetExists, mayLackContent: mayLackContent)
-                totals.add(try await upload.run())
-            } else {
-                totals.add(try await store(try tree(root), files, keeping: targetExists ? root.remote : nil, isNew: !targetExists))
-            }
-        }
+        let roots = try sources.compactMap { try root($0, destination, isDirectory: isDirectory) }
+        if !isDirectory, existing != nil, !options.force { try refuseSecondSource(destination, files) }
+        let source = self.source(for: destination)
+        // Every source is read before anything changes.
+        let trees = try roots.filter(\.status.isDirectory).map { (root: $0, bytes: try source.survey($0, checksFiles: options.deletes)) }
         let others = roots.filter { !$0.status.isDirectory }
-        if !others.isEmpty { totals.add(try await store(others, files, keeping: nil, isNew: false)) }
+        var totals = others.isEmpty ? TransferTotals() : try await store(others, files)
+        for tree in trees {
+            var stored = try await files.stat(tree.root.remote, followLinks: false)
+            if stored?.type == .symlink, tree.root.remote == destination { stored = try follow(stored, to: existing, destination, files) }
+            totals.add(try await store(UploadWalk.Directory(item: tree.root, stored: stored), bytes: tree.bytes, source, files))
+        }
         return totals
+    }
+
+    /// A source and its stored path. Nil if it is skipped.
+    private func root(_ source: String, _ destination: FilePath, isDirectory: Bool) throws -> Item? {
+        // The dot triggers an automount.
+        guard let status = FileStatus("\(source)/.") ?? FileStatus(source) else {
+            throw CommandFailure(operation, source, "there is no such local file or directory")
+        }
+        guard sources.count > 1 || !status.isDirectory else {
+            return Item(local: source, remote: destination, status: status, isSource: true)
+        }
+        let name = Self.name(of: source)
+        if options.rules.excludes([name], isDirectory: status.isDirectory) { return nil }
+        if status.isDirectory, LocalPath(source).holdsCluster {
+            SkipReason.cluster.report(operation, source)
+            return nil
+        }
+        return Item(local: source, remote: isDirectory ? destination.appending(name) : destination, status: status, isSource: true)
+    }
+
+    /// A link that the user names as the destination stands for its directory, but `--delete` must not empty that.
+    private func follow(_ link: FileAttributes?, to target: FileAttributes?, _ path: FilePath, _ files: Files) throws -> FileAttributes? {
+        guard force, target?.type == .directory else { return link }
+        guard options.deletes else { return target }
+        throw CommandFailure.usage(
+            operation, files.shown(path), "it is a symbolic link to a directory", hint: "name that directory, or remove the link first")
+    }
+
+    private func store(_ root: UploadWalk.Directory, bytes: UInt64, _ source: LocalSource, _ files: Files) async throws -> TransferTotals {
+        if root.stored?.type == .file, force, sources.count == 1, !options.deletes {
+            throw CommandFailure(operation, files.shown(root.item.remote), "it is a file", hint: "add --delete to replace it")
+        }
+        let writer = StoredWriter(files: files, options: options, usesBatches: try await files.client.acceptsBatches(files.session))
+        // A staging session may be behind the newest version, so a file that it skipped would not replace what others committed since.
+        var skipsUnchanged = force && root.isStored && !stages && writer.usesBatches
+        // Digests outlive chunks that were lost with their nodes, so a stored file with the right ones may be unreadable.
+        if skipsUnchanged, try await files.client.mayLackContent(files.filesystem) { skipsUnchanged = false }
+        do {
+            return try await TreeUpload(self, writer, source, root: root, bytes: bytes, skipsUnchanged: skipsUnchanged).run()
+        } catch var failure as CommandFailure where failure.code == .isDirectory || failure.code == .notEmpty {
+            if !options.deletes { failure.hint = Self.directoryHint }
+            throw failure
+        }
     }
 
     /// A shell glob with two matches looks like a source and a destination, and would store one file over the other.
@@ -145,116 +221,37 @@ package struct PutVerb: Sendable {
             exitCode: 2)
     }
 
-    /// Uploads items one request at a time. The directory `known` existed before, and keeps its attributes.
-    private func store(_ items: [Item], _ files: Files, keeping known: FilePath?, isNew: Bool) async throws -> TransferTotals {
-        if !force { try await refuseExisting(items, files, isNew: isNew) }
-        let progress = ProgressLine(operation, total: items.reduce(0) { $0 + ($1.status.isFile ? $1.status.size : 0) })
-        defer { progress.end() }
-        for item in items where item.status.isDirectory {
-            try await files.names.run(item.remote) {
-                try await files.perform(.makeDirectory(path: item.remote, mode: item.status.permissions, parents: true))
+    /// Uploads the sources that are no directories.
+    private func store(_ items: [Item], _ files: Files) async throws -> TransferTotals {
+        for item in items where !force {
+            if try await files.stat(item.remote, followLinks: false) != nil { throw exists(item.remote, files) }
+        }
+        let size: UInt64 = items.reduce(0) { $0 + ($1.status.isFile ? $1.status.size : 0) }
+        for item in items { options.list("upload", item.remote.shown) }
+        if options.isDryRun { return TransferTotals(bytes: size, files: items.count) }
+        let upload = FileUpload(files: files, force: force, progress: ProgressLine(operation, total: size))
+        defer { upload.progress.end() }
+        let sizes = try await items.concurrentMap { (item: Item) async throws -> UInt64 in
+            guard let bytes = try await files.names.run(item.remote, { try await upload.put(item) }) else {
+                throw CommandFailure(operation, item.local, "it vanished during the upload", hint: "retry the upload")
             }
+            return bytes
         }
-        try await Self.concurrently(items.filter { !$0.status.isDirectory }) { item in
-            try await files.names.run(item.remote) { try await put(item, files, progress) }
-        }
-        // Times of directories come last, because a new entry changes them.
-        try await Self.concurrently(items.filter { $0.status.isDirectory && $0.remote != known }) { item in
-            let changes = AttributeChanges(mode: item.status.permissions, modified: item.status.modified)
-            try await files.names.run(item.remote) {
-                try await files.perform(.setAttributes(path: item.remote, changes: changes))
-                try await putExtended(item, files)
-            }
-        }
-        return TransferTotals(bytes: progress.done, files: items.count { !$0.status.isDirectory })
-    }
-
-    /// Everything below a local directory, directories before what is in them. For nodes that accept no batches.
-    private func tree(_ root: Item) throws -> [Item] {
-        try LocalTree(root, operation).directories.flatMap { directory -> [Item] in
-            let entries = try LocalTree.entries(of: directory, operation).filter { $0.status.isFile || $0.status.isLink }
-            return (directory.remote.isRoot ? [] : [directory]) + entries.map { directory.child($0.name, $0.status) }
-        }
-    }
-
-    private func refuseExisting(_ items: [Item], _ files: Files, isNew: Bool) async throws {
-        if isNew { return }
-        for item in items {
-            guard let found = try await files.stat(item.remote, followLinks: false) else { continue }
-            if item.status.isDirectory, found.type == .directory { continue }
-            throw exists(item.remote, files)
-        }
+        return TransferTotals(bytes: sizes.reduce(0, +), files: items.count)
     }
 
     func exists(_ path: FilePath, _ files: Files) -> CommandFailure {
         CommandFailure(operation, files.shown(path), "it exists", hint: "add --force to replace it", exitCode: 2)
     }
 
-    func put(_ item: Item, _ files: Files, _ progress: ProgressLine) async throws {
-        if item.status.isLink {
-            let target = try FileManager.default.destinationOfSymbolicLink(atPath: item.local)
-            if force, try await files.stat(item.remote, followLinks: false) != nil {
-                try await files.perform(.remove(path: item.remote, recursive: false))
-            }
-            try await files.perform(.symlink(target: Array(target.utf8), path: item.remote))
-            var changes = AttributeChanges(modified: item.status.modified)
-            changes.followsLinks = false
-            try await files.perform(.setAttributes(path: item.remote, changes: changes))
-            return
-        }
-        try await putContent(item, files, progress)
-        if item.status.isFile { try await putExtended(item, files) }
-    }
-
-    /// A regular file is sent again if a new leader lacks its beginning.
-    private func putContent(_ item: Item, _ files: Files, _ progress: ProgressLine) async throws {
-        var options = PutOptions(
-            force: force, permissions: item.status.permissions, modified: item.status.modified, session: files.session)
-        for attempt in 1... {
-            guard let file = LocalReader(item.local, item.status, operation) else { throw LocalFiles.failure(operation, item.local) }
-            options.isSparse = file.extents != nil
-            do throws(FileFailure) {
-                // Growing or shrinking while it is read, it would break the announced length: then the put fails, whole.
-                _ = try await files.client.put(
-                    files.filesystem, item.remote, file.buffers(progress), length: file.length(item.status), options: options)
-                return
-            } catch {
-                guard error.hasLostWritesToNewLeader, item.status.isFile, attempt < Self.attempts else { throw error }
-                file.withdraw(from: progress)
-            }
-        }
-    }
-
-    private func putExtended(_ item: Item, _ files: Files) async throws {
-        for (name, value) in LocalAttributes.extended(item.local) {
-            try await files.perform(.setXattr(path: item.remote, name: name, value: value))
-        }
-    }
-
     private func storeInput(_ files: Files, _ destination: FilePath) async throws -> TransferTotals {
+        guard !destination.isRoot else {
+            throw CommandFailure.usage(operation, remote, "the standard input has no name", hint: "name the remote file")
+        }
         let progress = ProgressLine(operation, total: nil)
         defer { progress.end() }
-        let options = PutOptions(force: force, session: files.session)
-        let input = LocalReader(input: STDIN_FILENO, operation)
-        return try await files.names.run(destination) {
-            let stored = try await files.client.put(files.filesystem, destination, input.buffers(progress), length: nil, options: options)
-            return TransferTotals(bytes: stored.bytes, files: 1)
-        }
-    }
-
-    /// A few at a time; the first failure ends the others.
-    static func concurrently<Element: Sendable>(_ elements: [Element], _ body: @escaping @Sendable (Element) async throws -> Void)
-        async throws
-    {
-        try await withThrowingTaskGroup(of: Void.self) { group in
-            var next = elements.makeIterator()
-            for _ in 0..<concurrency {
-                guard let element = next.next() else { break }
-                group.addTask { try await body(element) }
-            }
-            while try await group.next() != nil {
-                if let element = next.next() { group.addTask { try await body(element) } }
-            }
-        }
+        let upload = StreamUpload(LocalReader(input: STDIN_FILENO, operation), files, progress)
+        let bytes = try await files.names.run(destination) { try await upload.put(at: destination, mode: 0o644, force: force) }
+        return TransferTotals(bytes: bytes, files: 1)
     }
 }

@@ -23,7 +23,7 @@ package enum Receipts {
     package static func show(_ receipt: CommitReceipt, since start: ContinuousClock.Instant, json: Bool, upload: TransferTotals? = nil) {
         guard json else {
             show(receipt)
-            if let upload, upload.unchanged > 0 { Terminal.line("Wrote \(upload.summary).") }
+            if let upload, upload.unchanged + upload.deleted > 0 { Terminal.line("Wrote \(upload.summary).") }
             return
         }
         let milliseconds = (ContinuousClock.now - start).inMilliseconds
@@ -31,7 +31,9 @@ package enum Receipts {
             writer.object {
                 receipt.writeFields(to: &$0)
                 $0.field("ms", milliseconds)
-                if let upload { $0.field("unchanged_files", upload.unchanged) }
+                guard let upload else { return }
+                $0.field("unchanged_files", upload.unchanged)
+                $0.field("deleted", upload.deleted)
             }
         }
     }

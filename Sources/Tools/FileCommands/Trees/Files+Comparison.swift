@@ -12,7 +12,7 @@ extension Files {
     func holds(_ item: PutVerb.Item) async throws -> Bool {
         if item.status.isLink {
             guard case .link(let target) = try await perform(.readLink(path: item.remote)).value else { return false }
-            return target.elementsEqual(try FileManager.default.destinationOfSymbolicLink(atPath: item.local).utf8)
+            return try target == item.linkTarget(names.operation)
         }
         let local = LocalAttributes.extended(item.local)
         guard try await userAttributeNames(item.remote).count == local.count, try await absent(local, at: item.remote).isEmpty else {
@@ -40,10 +40,11 @@ extension Files {
         return absent
     }
 
-    private func holdsContent(_ item: PutVerb.Item) async throws -> Bool {
+    /// Whether the stored file equals the first `item.status.size` bytes of the local one.
+    func holdsContent(_ item: PutVerb.Item) async throws -> Bool {
         let size = item.status.size
         if size == 0 { return true }
-        let content = try LocalContent(item, names.operation)
+        guard let content = try LocalContent(item, names.operation) else { return false }
         if size <= ChangeBatch.fileLimit { return try await holdsStart(of: item, content, length: size) }
         var offset: UInt64 = 0
         var change: UInt64?

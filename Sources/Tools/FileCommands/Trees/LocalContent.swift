@@ -5,31 +5,40 @@ import Primitives
 
 /// An open local file, read at given offsets. Its calls block.
 final class LocalContent: Sendable {
-    private let descriptor: Int32
+    let descriptor: Int32
+    /// Of the file that was opened, which may be newer than the one that was listed.
+    let status: FileStatus
     private let item: PutVerb.Item
     private let operation: String
 
-    init(_ item: PutVerb.Item, _ operation: String) throws {
-        // O_NONBLOCK: the name may have become a FIFO since it was listed.
-        let descriptor = open(item.local, O_RDONLY | O_CLOEXEC | O_NONBLOCK)
-        guard descriptor >= 0 else { throw LocalFiles.failure(operation, item.local) }
+    /// Nil if the name has vanished since it was listed, or is no longer that of a regular file.
+    init?(_ item: PutVerb.Item, _ operation: String) throws {
+        // O_NONBLOCK: the name may have become a FIFO.
+        let descriptor = open(item.local, O_RDONLY | O_CLOEXEC | O_NONBLOCK | (item.isSource ? 0 : O_NOFOLLOW))
+        guard descriptor >= 0 else {
+            guard [ENOENT, ENOTDIR, ELOOP, ENXIO].contains(errno) else { throw LocalFiles.failure(operation, item.local) }
+            return nil
+        }
+        guard let status = FileStatus(descriptor: descriptor), status.isFile else {
+            close(descriptor)
+            return nil
+        }
         self.descriptor = descriptor
+        self.status = status
         self.item = item
         self.operation = operation
     }
 
     deinit { close(descriptor) }
 
-    var hasHoles: Bool { item.status.isThin && LocalExtents(descriptor, size: item.status.size) != nil }
+    var hasHoles: Bool { status.isThin && LocalExtents(descriptor, size: status.size) != nil }
 
-    /// The whole file. Fails if its size has changed since it was listed.
-    func whole() throws -> [UInt8] {
-        let size = Int(item.status.size)
+    /// The whole file. Nil if it is too large for a batch, or has grown since it was opened.
+    func small() throws -> [UInt8]? {
+        guard status.size <= ChangeBatch.fileLimit else { return nil }
+        let size = Int(status.size)
         let bytes = try read(at: 0, upTo: size + 1, atLeast: size)
-        guard bytes.count == size else {
-            throw CommandFailure(operation, item.local, "its size changed while it was being read", hint: "retry the upload")
-        }
-        return bytes
+        return bytes.count <= size ? bytes : nil
     }
 
     /// Returns fewer than `minimum` bytes only at the end of the file.

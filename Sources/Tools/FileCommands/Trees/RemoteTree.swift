@@ -3,8 +3,12 @@ import FileAPI
 
 /// The directories that a `get` fetches, and the totals of their files.
 struct RemoteTree: Sendable {
+    /// What has a directory's local name. A symbolic link is `other`, and everything below it is `missing`.
+    enum LocalState: Sendable { case missing, directory, other }
+
     struct Directory: Sendable {
         var item: GetVerb.Item
+        var local: LocalState
         /// Whether everything in it is wanted, not only what matches the pattern.
         fileprivate var isWhole: Bool
         fileprivate var parent: Int?
@@ -13,6 +17,7 @@ struct RemoteTree: Sendable {
         fileprivate var entries: [FileEntry]?
         /// The names of its `user.*` extended attributes.
         var attributeNames: [[UInt8]] = []
+        var subdirectories: [[UInt8]] = []
     }
 
     /// Entries that stay in memory. Directories beyond them are listed a second time.
@@ -22,7 +27,8 @@ struct RemoteTree: Sendable {
 
     private let files: Files
     private let pattern: [String]
-    private let rootDepth: Int
+    private let rules: IgnoreRules
+    private let root: FilePath
     /// Parents come before their subdirectories. Empty if a pattern matches nothing.
     private(set) var directories: [Directory] = []
     /// The size of the regular files, and the number of all entries other than directories.
@@ -32,35 +38,63 @@ struct RemoteTree: Sendable {
     private(set) var taken: LocalPath?
 
     /// Lists everything below `root`. A `pattern` selects paths relative to it; a matching directory is wanted with its contents.
-    init(_ root: GetVerb.Item, matching pattern: [String]? = nil, _ files: Files, findsTaken: Bool) async throws {
+    init(_ root: GetVerb.Item, matching pattern: [String]? = nil, _ files: Files, _ rules: IgnoreRules, findsTaken: Bool) async throws {
         self.files = files
         self.pattern = pattern ?? []
-        rootDepth = root.remote.components.count
-        var waiting = root.attributes.type == .directory ? [Directory(item: root, isWhole: pattern == nil)] : []
+        self.rules = rules
+        self.root = root.remote
+        let local: LocalState = !root.isDestination ? Self.state(of: root.local) : root.local.isDirectory ? .directory : .missing
+        var waiting = root.attributes.type == .directory ? [Directory(item: root, local: local, isWhole: pattern == nil)] : []
         while !waiting.isEmpty {
             let next = Array(waiting.suffix(Self.listingWidth))
             waiting.removeLast(next.count)
-            for (directory, listing) in try await next.concurrentMap({ try await Self.list($0, files) }) {
-                waiting += try add(directory, listing, findsTaken: findsTaken)
+            for (directory, listing) in try await next.concurrentMap({ try await Self.list($0, below: root.remote, files) }) {
+                if let listing { waiting += try add(directory, listing, findsTaken: findsTaken) }
             }
         }
         for index in directories.indices.reversed() where directories[index].hasWantedEntries {
             if let parent = directories[index].parent { directories[parent].hasWantedEntries = true }
         }
         directories.removeAll { !$0.isWhole && !$0.hasWantedEntries }
+        if findsTaken, taken == nil { taken = directories.first { $0.local == .other }?.item.local }
     }
 
-    /// The wanted entries of a directory, without its subdirectories.
-    func entries(of directory: Directory) async throws -> [FileEntry] {
+    /// The wanted entries of a directory, without its subdirectories. Nil if it has vanished.
+    func entries(of directory: Directory) async throws -> [FileEntry]? {
         if let entries = directory.entries { return entries }
-        return try await files.list(directory.item.address).filter { try $0.attributes.type != .directory && isWanted($0, in: directory) }
+        return try await Self.list(directory, below: root, files).1?.filter {
+            try $0.attributes.type != .directory && !isExcluded($0, in: directory) && isWanted($0, in: directory)
+        }
     }
 
-    private static func list(_ directory: Directory, _ files: Files) async throws -> (Directory, [FileEntry]) {
+    /// The components of a stored path below the root of the tree.
+    func relative(_ path: FilePath) -> [[UInt8]] { Array(path.components.dropFirst(root.components.count)) }
+
+    /// Whether `error` means that another client has removed or replaced an entry. Throws if the whole tree is gone.
+    func hasVanished(_ error: any Error) async throws -> Bool { try await Self.hasVanished(error, below: root, files) }
+
+    private static func hasVanished(_ error: any Error, below root: FilePath, _ files: Files) async throws -> Bool {
+        guard files.filesystem.kind == .nfs, let code = (error as? FileFailure)?.code ?? (error as? CommandFailure)?.code,
+            [.notFound, .stale, .isDirectory, .notDirectory].contains(code)
+        else { return false }
+        return try await files.existing(root).type == .directory
+    }
+
+    private static func list(_ directory: Directory, below root: FilePath, _ files: Files) async throws -> (Directory, [FileEntry]?) {
         var directory = directory
-        let listing = try await files.list(directory.item.address)
-        if !directory.item.isOnTheWay { directory.attributeNames = try await files.userAttributeNames(directory.item.address) }
-        return (directory, listing)
+        do {
+            let listing = try await files.list(directory.item.address)
+            if !directory.item.isOnTheWay { directory.attributeNames = try await files.userAttributeNames(directory.item.address) }
+            return (directory, listing)
+        } catch {
+            guard directory.parent != nil, try await hasVanished(error, below: root, files) else { throw error }
+            SkipReason.changed.report(files.names.operation, directory.item.remote.shown)
+            return (directory, nil)
+        }
+    }
+
+    private static func state(of path: LocalPath) -> LocalState {
+        path.status(followLinks: false).map { $0.isDirectory ? .directory : .other } ?? .missing
     }
 
     /// Returns the subdirectories.
@@ -68,31 +102,43 @@ struct RemoteTree: Sendable {
         var directory = directory
         var subdirectories: [Directory] = []
         var wanted: [FileEntry] = []
-        for entry in listing {
+        for entry in listing where !isExcluded(entry, in: directory) {
             let isWanted = try isWanted(entry, in: directory)
             if isWanted { directory.hasWantedEntries = true }
             if entry.attributes.type == .directory {
                 var child = directory.item.child(entry)
                 child.isOnTheWay = !isWanted
-                subdirectories.append(Directory(item: child, isWhole: isWanted, parent: directories.count))
+                directory.subdirectories.append(entry.name)
+                let local = directory.local == .directory ? Self.state(of: child.local) : .missing
+                if local == .directory, child.local.holdsCluster {
+                    SkipReason.cluster.report(files.names.operation, child.local.shown)
+                    continue
+                }
+                subdirectories.append(Directory(item: child, local: local, isWhole: isWanted, parent: directories.count))
             } else if isWanted {
                 wanted.append(entry)
                 if entry.attributes.type == .file { bytes += entry.attributes.size }
             }
         }
         let local = directory.item.local
-        if findsTaken, taken == nil, local.isDirectory { taken = wanted.lazy.map { local.appending($0.name) }.first { $0.exists } }
+        if findsTaken, taken == nil, directory.local == .directory {
+            taken = wanted.lazy.map { local.appending($0.name) }.first { $0.exists }
+        }
         count += wanted.count
         if wanted.isEmpty || count <= Self.entryLimit { directory.entries = wanted }
         directories.append(directory)
         return subdirectories
     }
 
+    private func isExcluded(_ entry: FileEntry, in directory: Directory) -> Bool {
+        !rules.isEmpty && rules.excludes(relative(directory.item.remote) + [entry.name], isDirectory: entry.attributes.type == .directory)
+    }
+
     /// Throws for a name that is not safe to use locally.
     private func isWanted(_ entry: FileEntry, in directory: Directory) throws -> Bool {
         let name = try GetVerb.localName(entry.name)
         if directory.isWhole { return true }
-        let names = directory.item.remote.appending(name).components.dropFirst(rootDepth)
+        let names = relative(directory.item.remote) + [name]
         return Glob.matches(names.map { String(decoding: $0, as: UTF8.self) }, pattern)
     }
 }

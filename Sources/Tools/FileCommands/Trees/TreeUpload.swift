@@ -6,175 +6,193 @@ import Foundation
 import Primitives
 import Synchronization
 
-/// Uploads a directory in batches, and skips what is already stored. The order is: directories, files, attributes of directories.
+/// Uploads a directory in batches, and skips what is already stored.
+///
+/// A directory is created, or takes the place of a stored file or link, before anything goes into it. With `--delete`, the entries that
+/// the source lacks are deleted only after every file has been stored. The attributes of directories come last.
 final class TreeUpload: Sendable {
     private typealias Item = PutVerb.Item
 
     /// A file or symbolic link.
     private struct Upload: Sendable {
         var item: Item
-        /// The index of its directory in the tree.
+        /// The index of its directory, in the order of the walk.
         var directory: Int
         var isNameTaken: Bool
         /// The stored object, if it may have the same content and can be kept in that case.
         var candidate: FileAttributes?
     }
 
-    private struct Listing: Sendable {
-        var directory: Int
-        var local: [LocalTree.Entry]
-        var stored: [[UInt8]: FileAttributes]
-    }
-
     /// What has been decided for some uploads.
     private struct Outcome: Sendable {
-        var totals = TransferTotals(bytes: 0, files: 0)
+        var totals = TransferTotals()
         var unchangedBytes: UInt64 = 0
-        /// Directories with a new or replaced entry, which changes their time.
-        var touched: Set<Int> = []
-
-        mutating func sent(_ upload: Upload) {
-            totals.files += 1
-            if upload.item.status.isFile { totals.bytes += upload.item.status.size }
-            touched.insert(upload.directory)
-        }
-
-        mutating func skipped(_ upload: Upload) {
-            totals.unchanged += 1
-            if upload.item.status.isFile { unchangedBytes += upload.item.status.size }
-        }
+        /// Directories with a new, replaced or deleted entry, which changes their time.
+        var touched: Set<FilePath> = []
+        /// Directories that may hold entries which the source lacks.
+        var outdated: Set<Int> = []
+        /// The tops of deleted trees. The walk may have seen one of them before it vanished.
+        var deleted: Set<FilePath> = []
     }
-
-    /// Directories that are listed at the same time.
-    private static let listingWidth = 8
 
     private let put: PutVerb
     private let files: Files
-    private let tree: LocalTree
-    private let targetExists: Bool
-    /// Digests outlive chunks that were lost with their nodes, so a stored file with the right ones may be unreadable.
-    private let mayLackContent: Bool
+    private let source: LocalSource
+    private let writer: StoredWriter
+    private let root: UploadWalk.Directory
+    private let skipsUnchanged: Bool
     private let progress: ProgressLine
     private let outcome = Mutex(Outcome())
 
-    init(_ put: PutVerb, _ files: Files, root: PutVerb.Item, targetExists: Bool, mayLackContent: Bool) throws {
-        let tree = try LocalTree(root, files.names.operation)
+    /// `bytes` is the size of the tree's files.
+    init(_ put: PutVerb, _ writer: StoredWriter, _ source: LocalSource, root: UploadWalk.Directory, bytes: UInt64, skipsUnchanged: Bool) {
         self.put = put
-        self.files = files
-        self.tree = tree
-        self.targetExists = targetExists
-        self.mayLackContent = mayLackContent
-        progress = ProgressLine(files.names.operation, total: tree.bytes)
+        self.writer = writer
+        self.source = source
+        self.root = root
+        self.skipsUnchanged = skipsUnchanged
+        files = writer.files
+        progress = ProgressLine(source.operation, total: bytes)
     }
 
-    private var operation: String { files.names.operation }
-    private var mayReplace: Bool { put.force && targetExists }
-    /// A staging session may be behind the newest version. A file that it skipped would not replace what others committed since.
-    private var skipsUnchanged: Bool { mayReplace && put.stage == nil && !mayLackContent }
+    private var operation: String { source.operation }
+    private var options: TransferOptions { put.options }
 
     func run() async throws -> TransferTotals {
         defer { progress.end() }
-        if targetExists, !put.force { try await refuseExisting() }
-        if skipsUnchanged, put.verb.kind == .volume { try await files.perform(.reload(.latest, discard: false)) }
-        for part in tree.directories.parts(of: ChangeBatch.changeLimit) {
-            var writer = BatchWriter()
-            for item in part where !item.remote.isRoot {
-                writer.add(.makeDirectory(path: item.remote, mode: item.status.permissions, parents: true), at: item.remote)
-            }
-            try await send(writer)
-        }
-        try await finishDirectories(matching: try await sendFiles())
+        if root.stored != nil, !put.force { try await refuseExisting() }
+        let directories = try await sendFiles()
+        try source.requirePresent(root.item)
+        if options.deletes { try await deleteExtraneous(in: directories) }
+        if !options.isDryRun { try await finish(directories) }
         return outcome.withLock { $0.totals }
     }
 
     // MARK: Directories
 
-    private func listings(_ directories: [Int], withStored: Bool) async throws -> [Listing] {
-        try await directories.concurrentMap { [self] index in
-            let directory = tree.directories[index]
-            let local = try await onDiskThread { [self] in try LocalTree.entries(of: directory, operation) }
-            return Listing(directory: index, local: local, stored: withStored ? try await stored(in: directory.remote) : [:])
-        }
-    }
-
-    private func stored(in directory: FilePath) async throws -> [[UInt8]: FileAttributes] {
-        do {
-            return Dictionary(try await files.list(directory).map { ($0.name, $0.attributes) }) { first, _ in first }
-        } catch {
-            guard let code = (error as? FileFailure)?.code, code == .notFound || code == .notDirectory else { throw error }
-            return [:]
-        }
-    }
-
     private func refuseExisting() async throws {
-        let root = tree.directories[0].remote
-        if let found = try await files.stat(root, followLinks: false), found.type != .directory { throw put.exists(root, files) }
-        for part in Array(tree.directories.indices).parts(of: Self.listingWidth) {
-            for listing in try await listings(part, withStored: true) {
-                for (name, status) in listing.local where status.isFile || status.isLink || status.isDirectory {
+        guard root.isStored else { throw put.exists(root.item.remote, files) }
+        var walk = UploadWalk(root, source, files)
+        while let listings = try await walk.next(onlyStored: true) {
+            for listing in listings {
+                for (name, status) in listing.local.entries {
                     guard let found = listing.stored[Array(name.utf8)], !status.isDirectory || found.type != .directory else { continue }
-                    throw put.exists(tree.directories[listing.directory].child(name, status).remote, files)
+                    throw put.exists(listing.directory.item.child(name, status).remote, files)
                 }
             }
         }
     }
 
-    /// `matching` had the right mode and time before the files were sent. A target that already existed keeps its own attributes.
-    private func finishDirectories(matching: Set<FilePath>) async throws {
-        let touched = outcome.withLock { $0.touched }
-        for part in Array(tree.directories.indices.dropFirst(targetExists ? 1 : 0)).parts(of: ChangeBatch.changeLimit) {
-            var writer = BatchWriter()
-            for index in part {
-                let item = tree.directories[index]
-                var extended = LocalAttributes.extended(item.local)
-                if matching.contains(item.remote), !touched.contains(index) {
-                    extended = try await files.absent(extended, at: item.remote)
-                } else {
-                    let changes = AttributeChanges(mode: item.status.permissions, modified: item.status.modified)
-                    writer.add(.setAttributes(path: item.remote, changes: changes), at: item.remote)
-                }
-                for (name, value) in extended { writer.add(.setXattr(path: item.remote, name: name, value: value), at: item.remote) }
+    /// The changes that give a local directory a stored one.
+    private func creation(of directory: UploadWalk.Directory) -> [StoredWriter.Change] {
+        if directory.isStored { return [] }
+        let path = directory.item.remote
+        options.list("create", path.shown, isDirectory: true)
+        outcome.withLock { _ = $0.touched.insert(path.parent) }
+        let make: StoredWriter.Change = (.makeDirectory(path: path, mode: directory.item.status.permissions, parents: true), path)
+        return directory.stored == nil ? [make] : [(.remove(path: path, recursive: false), path), make]
+    }
+
+    /// Lists both sides again, so that memory does not grow with the number of deletions.
+    private func deleteExtraneous(in directories: [UploadWalk.Directory]) async throws {
+        for part in outcome.withLock({ $0.outdated }).sorted().parts(of: UploadWalk.width) {
+            for listing in try await UploadWalk.list(part.map { directories[$0] }, source, files) {
+                try await delete(listing.extraneous, in: listing.directory.item.remote)
             }
-            try await send(writer)
+        }
+    }
+
+    @discardableResult
+    private func delete(_ entries: [(name: [UInt8], isDirectory: Bool)], in parent: FilePath) async throws -> Deletion {
+        let deletion = try await writer.delete(entries, in: parent, source)
+        let tops = entries.filter { $0.isDirectory }.map { parent.appending($0.name) }
+        outcome.withLock {
+            $0.totals.deleted += deletion.count
+            $0.deleted.formUnion(tops)
+            if deletion.count > 0 { $0.touched.insert(parent) }
+        }
+        return deletion
+    }
+
+    /// A target that already existed keeps its own attributes.
+    private func finish(_ directories: [UploadWalk.Directory]) async throws {
+        let touched = outcome.withLock { $0.touched }
+        var deleted = outcome.withLock { $0.deleted }
+        for part in Array(directories.dropFirst(root.isStored ? 1 : 0)).parts(of: ChangeBatch.changeLimit) {
+            var changes: [StoredWriter.Change] = []
+            for directory in part {
+                let (item, path) = (directory.item, directory.item.remote)
+                if deleted.contains(path) || deleted.contains(path.parent) {
+                    deleted.insert(path)
+                    continue
+                }
+                var extended = LocalAttributes.extended(item.local)
+                if skipsUnchanged, directory.isStored, let stored = directory.stored, fix(item, stored) == nil, !touched.contains(path) {
+                    extended = try await files.absent(extended, at: path)
+                } else {
+                    let attributes = AttributeChanges(mode: item.status.permissions, modified: item.status.modified)
+                    changes.append((.setAttributes(path: path, changes: attributes), path))
+                }
+                for (name, value) in extended { changes.append((.setXattr(path: path, name: name, value: value), path)) }
+            }
+            try await writer.apply(changes)
         }
     }
 
     // MARK: Files
 
-    /// Returns the stored directories whose mode and time equal the local ones.
-    private func sendFiles() async throws -> Set<FilePath> {
-        try await withThrowingTaskGroup(of: TaskWindow.Weight.self, returning: Set<FilePath>.self) { group in
+    /// Returns the directories of the tree, the root first.
+    private func sendFiles() async throws -> [UploadWalk.Directory] {
+        try await withThrowingTaskGroup(of: TaskWindow.Weight.self, returning: [UploadWalk.Directory].self) { group in
+            var walk = UploadWalk(root, source, files)
+            var directories: [UploadWalk.Directory] = []
+            var creations: [StoredWriter.Change] = []
             var window = TaskWindow()
             var budget = BatchBudget()
             var batch: [Upload] = []
-            var matching: Set<FilePath> = []
-            for part in Array(tree.directories.indices).parts(of: Self.listingWidth) {
-                for listing in try await listings(part, withStored: mayReplace) {
-                    for (name, status) in listing.local {
-                        let item = tree.directories[listing.directory].child(name, status)
-                        let stored = item.remote.name.flatMap { listing.stored[$0] }
-                        if status.isDirectory, skipsUnchanged, let stored, stored.type == .directory, fix(item, stored) == nil {
-                            matching.insert(item.remote)
-                        }
-                        guard status.isFile || status.isLink else { continue }
-                        let candidate = stored.flatMap { canKeep($0, for: item) ? $0 : nil }
-                        let upload = Upload(item: item, directory: listing.directory, isNameTaken: stored != nil, candidate: candidate)
-                        if status.isLink ? candidate != nil : status.size > ChangeBatch.fileLimit {
-                            try await window.start(.file, in: &group) { try await self.sendAlone(upload) }
+            while let listings = try await walk.next() {
+                for listing in listings { creations += creation(of: listing.directory) }
+                for listing in listings {
+                    let index = directories.count
+                    directories.append(listing.directory)
+                    if options.deletes, !listing.extraneous.isEmpty { outcome.withLock { _ = $0.outdated.insert(index) } }
+                    for (name, status) in listing.local.entries where !status.isDirectory {
+                        let item = listing.directory.item.child(name, status)
+                        let upload = try await plan(item, over: listing.stored[Array(name.utf8)], directory: index)
+                        let isAlone = !writer.usesBatches || (status.isLink ? upload.candidate != nil : status.size > ChangeBatch.fileLimit)
+                        guard isAlone || budget.startsRequest(item.remote, size: status.size) else {
+                            batch.append(upload)
                             continue
                         }
-                        if budget.startsRequest(item.remote, size: status.size) {
+                        try await writer.apply(creations)
+                        creations = []
+                        if isAlone {
+                            try await window.start(.file, in: &group) { try await self.sendAlone(upload) }
+                        } else {
                             try await window.start(.batch, in: &group) { [batch] in try await self.sendTogether(batch) }
-                            batch = []
+                            batch = [upload]
                         }
-                        batch.append(upload)
                     }
                 }
             }
+            try await writer.apply(creations)
             try await window.start(.batch, in: &group) { [batch] in try await self.sendTogether(batch) }
             while try await group.next() != nil {}
-            return matching
+            return directories
         }
+    }
+
+    /// With `--delete`, this deletes a stored directory that is in the way.
+    private func plan(_ item: Item, over stored: FileAttributes?, directory: Int) async throws -> Upload {
+        if stored?.type == .directory, options.deletes, let name = item.remote.name {
+            try await delete([(name, true)], in: item.remote.parent).requireComplete(operation, files.shown(item.remote))
+            return Upload(item: item, directory: directory, isNameTaken: false)
+        }
+        if stored?.type == .directory, options.isDryRun {
+            throw CommandFailure(operation, files.shown(item.remote), "it is a directory", hint: PutVerb.directoryHint)
+        }
+        let candidate = stored.flatMap { canKeep($0, for: item) ? $0 : nil }
+        return Upload(item: item, directory: directory, isNameTaken: stored != nil, candidate: candidate)
     }
 
     private func canKeep(_ stored: FileAttributes, for item: Item) -> Bool {
@@ -198,11 +216,11 @@ final class TreeUpload: Sendable {
         var result = Outcome()
         try await files.names.run(item.remote) {
             if let stored = upload.candidate, try await files.holds(item) {
-                if let change = fix(item, stored) { try await files.perform(change) }
-                result.skipped(upload)
+                if let change = keep(upload, stored, &result), !options.isDryRun { try await files.perform(change) }
+            } else if options.isDryRun {
+                sent(upload, bytes: item.status.isFile ? item.status.size : 0, &result)
             } else {
-                try await put.put(item, files, progress)
-                result.sent(upload)
+                sent(upload, bytes: try await FileUpload(files: files, force: put.force, progress: progress).put(item), &result)
             }
         }
         progress.add(Int(result.unchangedBytes))
@@ -213,72 +231,88 @@ final class TreeUpload: Sendable {
         let paths = uploads.filter { $0.candidate != nil }.map(\.item.remote)
         var digests: [Digest?] = []
         if !paths.isEmpty { digests = try await files.client.digests(of: paths, session: files.session, within: BatchBudget.timeout) }
-        let (writer, result, others) = try await onDiskThread { [self, digests] in try read(uploads, digests) }
-        try await send(writer)
+        let (batch, result, others) = try await onDiskThread { [self, digests] in try read(uploads, digests) }
+        try await writer.send(batch)
         progress.add(Int(result.totals.bytes + result.unchangedBytes))
         record(result)
-        try await PutVerb.concurrently(others) { try await self.sendAlone($0) }
+        try await others.concurrentMap { try await self.sendAlone($0) }
     }
 
     /// Turns uploads into changes. `digests` has an element for each candidate. Also returns the uploads that do not suit a batch.
     private func read(_ uploads: [Upload], _ digests: [Digest?]) throws -> (BatchWriter, Outcome, [Upload]) {
-        var writer = BatchWriter()
+        var batch = BatchWriter()
         var result = Outcome()
         var others: [Upload] = []
         var digests = digests[...]
-        for upload in uploads {
-            let item = upload.item
-            if item.status.isLink {
-                try addLink(upload, to: &writer)
-                result.sent(upload)
+        for var upload in uploads {
+            let path = upload.item.remote
+            if upload.item.status.isLink {
+                sent(upload, bytes: try addLink(upload, to: &batch) ? 0 : nil, &result)
                 continue
             }
             let digest: Digest? = upload.candidate == nil ? nil : digests.popFirst().flatMap { $0 }
-            let file = try LocalContent(item, operation)
-            let extended = LocalAttributes.extended(item.local)
-            if file.hasHoles || upload.candidate != nil && (digest == nil || !extended.isEmpty) {
+            guard let file = try LocalContent(upload.item, operation) else {
+                sent(upload, bytes: nil, &result)
+                continue
+            }
+            upload.item.status = file.status
+            if let stored = upload.candidate, !canKeep(stored, for: upload.item) { upload.candidate = nil }
+            let extended = LocalAttributes.extended(upload.item.local)
+            guard !file.hasHoles, upload.candidate == nil || digest != nil && extended.isEmpty, let content = try file.small() else {
                 others.append(upload)
                 continue
             }
-            let content = try file.whole()
             if let stored = upload.candidate, digest == SHA256.hash(content) {
-                if let change = fix(item, stored) { writer.add(change, at: item.remote) }
-                result.skipped(upload)
+                if let change = keep(upload, stored, &result) { batch.add(change, at: path) }
                 continue
             }
-            let options = PutOptions(force: put.force, permissions: item.status.permissions, modified: item.status.modified)
-            content.withUnsafeBytes { writer.put($0, at: item.remote, options) }
-            for (name, value) in extended { writer.add(.setXattr(path: item.remote, name: name, value: value), at: item.remote) }
-            result.sent(upload)
+            let options = PutOptions(force: put.force, permissions: file.status.permissions, modified: file.status.modified)
+            content.withUnsafeBytes { batch.put($0, at: path, options) }
+            for (name, value) in extended { batch.add(.setXattr(path: path, name: name, value: value), at: path) }
+            sent(upload, bytes: UInt64(content.count), &result)
         }
-        return (writer, result, others)
+        return (batch, result, others)
     }
 
-    private func addLink(_ upload: Upload, to writer: inout BatchWriter) throws {
+    /// Returns false if the link has vanished or changed type.
+    private func addLink(_ upload: Upload, to batch: inout BatchWriter) throws -> Bool {
         let path = upload.item.remote
-        let target = try FileManager.default.destinationOfSymbolicLink(atPath: upload.item.local)
+        guard let target = try upload.item.linkTarget(operation) else { return false }
         var changes = AttributeChanges(modified: upload.item.status.modified)
         changes.followsLinks = false
-        if upload.isNameTaken { writer.add(.remove(path: path, recursive: false), at: path) }
-        writer.add(.symlink(target: Array(target.utf8), path: path), at: path)
-        writer.add(.setAttributes(path: path, changes: changes), at: path)
+        if upload.isNameTaken { batch.add(.remove(path: path, recursive: false), at: path) }
+        batch.add(.symlink(target: target, path: path), at: path)
+        batch.add(.setAttributes(path: path, changes: changes), at: path)
+        return true
     }
 
-    private func send(_ writer: BatchWriter) async throws {
-        do throws(BatchWriter.Failure) {
-            try await writer.send(by: files.client, session: files.session)
-        } catch {
-            let failure = error
-            try await files.names.run(failure.path) { () throws -> Void in throw failure.cause }
+    // MARK: Counting
+
+    /// `bytes` is nil if the file has vanished or changed type.
+    private func sent(_ upload: Upload, bytes: UInt64?, _ result: inout Outcome) {
+        guard let bytes else {
+            if upload.isNameTaken { result.outdated.insert(upload.directory) }
+            return SkipReason.changed.report(operation, upload.item.local)
         }
+        options.list("upload", upload.item.remote.shown)
+        result.totals.add(TransferTotals(bytes: bytes, files: 1))
+        result.touched.insert(upload.item.remote.parent)
+    }
+
+    /// Counts a file whose content is stored already. Returns the change of attributes that it needs.
+    private func keep(_ upload: Upload, _ stored: FileAttributes, _ result: inout Outcome) -> FileOperation? {
+        result.totals.unchanged += 1
+        if upload.item.status.isFile { result.unchangedBytes += upload.item.status.size }
+        let change = fix(upload.item, stored)
+        if change != nil { options.list("update", upload.item.remote.shown) }
+        return change
     }
 
     private func record(_ result: Outcome) {
         outcome.withLock {
-            $0.totals.bytes += result.totals.bytes
-            $0.totals.files += result.totals.files
-            $0.totals.unchanged += result.totals.unchanged
+            $0.totals.add(result.totals)
             $0.touched.formUnion(result.touched)
+            $0.outdated.formUnion(result.outdated)
         }
     }
 }

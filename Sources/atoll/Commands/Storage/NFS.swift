@@ -82,18 +82,13 @@ struct NFSPut: AsyncParsableCommand {
             valueName: "remote"))
     var rest: [String] = []
     @Flag(name: [.customShort("f"), .long], help: "Replace the destination even if it also names another local file.") var force = false
+    @OptionGroup var mirror: MirrorOptions
     @OptionGroup var distance: DistanceOptions
     @OptionGroup var target: TargetOptions
     @OptionGroup var output: OutputOptions
     func run() async throws {
-        let verb = target.subcommand(.nfs, "put", distance)
-        let put = PutVerb(verb, paths: [local] + rest, force: force)
-        try put.check()
-        try await verb.run { connection in
-            let stored = try await put.run(try await verb.find(name, connection), connection)
-            if output.json { return stored.totals.showJSON() }
-            Terminal.line("Wrote \(stored.totals.summary).")
-        }
+        let options = try mirror.transfer(force: force, json: output.json)
+        try await PutVerb(target.subcommand(.nfs, "put", distance), paths: [local] + rest, options).run(on: name)
     }
 }
 
@@ -107,13 +102,14 @@ struct NFSGet: AsyncParsableCommand {
             """)
     @Argument(help: NFS.nameHelp, transform: NFS.name) var name: String
     @Argument(help: "Remote path, or a glob with * and **. An exact name match takes precedence.") var remote: String
-    @Argument(help: "Local file or directory, or - for standard output.") var local = "."
+    @Argument(help: "Local file or directory, or - for standard output (default: the current directory).") var local: String?
     @Flag(name: [.customShort("f"), .long], help: "Replace existing local files.") var force = false
+    @OptionGroup var mirror: MirrorOptions
     @OptionGroup var distance: DistanceOptions
     @OptionGroup var target: TargetOptions
     func run() async throws {
         let verb = target.subcommand(.nfs, "get", distance)
-        try await GetVerb(verb, remote: remote, local: local, force: force).run(from: name)
+        try await GetVerb(verb, remote: remote, local: local, mirror.transfer(force: force)).run(from: name)
     }
 }
 

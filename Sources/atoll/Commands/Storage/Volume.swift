@@ -142,6 +142,7 @@ struct VolumePut: AsyncParsableCommand {
             Examples:
               atoll volume put models ./weights /v1 --wait all
               atoll volume put models *.json /v1/
+              atoll volume put code . /project --delete --exclude-from .gitignore
               atoll volume put models ./notes.txt /notes.txt --stage
             """)
     @Argument(help: Volume.nameHelp, transform: Volume.name) var name: String
@@ -153,25 +154,14 @@ struct VolumePut: AsyncParsableCommand {
     var rest: [String] = []
     @Flag(name: [.customShort("f"), .long], help: "Replace existing files.") var force = false
     @Flag(help: "Stage the upload in this region's session; publish it with `volume commit`.") var stage = false
+    @OptionGroup var mirror: MirrorOptions
     @OptionGroup var commit: CommitArguments
     @OptionGroup var target: TargetOptions
     @OptionGroup var output: OutputOptions
-
     func run() async throws {
         let verb = target.subcommand(.volume, "put")
-        try await verb.run { connection in
-            let options = try commit.options(verb.operation)
-            let volume = try await verb.find(name, connection)
-            let session = stage ? try await StagedSessions(connection, verb.operation).open(volume, to: .stage) : nil
-            let put = PutVerb(verb, paths: [local] + rest, force: force, commit: options, stage: session)
-            try put.check()
-            let clock = ContinuousClock.now
-            let stored = try await put.run(volume, connection)
-            guard let receipt = stored.receipt else {
-                return Terminal.line("Staged \(stored.totals.summary). `atoll volume commit \(name)` publishes them.")
-            }
-            Receipts.show(receipt, since: clock, json: output.json, upload: stored.totals)
-        }
+        let options = try mirror.transfer(force: force, json: output.json)
+        try await PutVerb(verb, paths: [local] + rest, options, commit: commit.options(verb.operation), stages: stage).run(on: name)
     }
 }
 
@@ -184,14 +174,15 @@ struct VolumeGet: AsyncParsableCommand {
             """)
     @Argument(help: Volume.versionedHelp, transform: Volume.versioned) var name: FilesystemName
     @Argument(help: "Path in the volume.") var remote: String
-    @Argument(help: "Local file or directory, or - for standard output.") var local = "."
+    @Argument(help: "Local file or directory, or - for standard output (default: the current directory).") var local: String?
     @Flag(name: [.customShort("f"), .long], help: "Replace existing local files.") var force = false
+    @OptionGroup var mirror: MirrorOptions
     @Option(help: "Read from this version or tag.") var at: String?
     @OptionGroup var target: TargetOptions
     func run() async throws {
         let verb = target.subcommand(.volume, "get")
         let version = try name.reference(or: at, verb.operation)
-        try await GetVerb(verb, remote: remote, local: local, force: force).run(from: name.name, version: version)
+        try await GetVerb(verb, remote: remote, local: local, mirror.transfer(force: force)).run(from: name.name, version: version)
     }
 }
 

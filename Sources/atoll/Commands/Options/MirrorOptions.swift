@@ -1,0 +1,15 @@
+import ArgumentParser
+import FileCommands
+
+/// The options that `put` and `get` of both kinds share.
+struct MirrorOptions: ParsableArguments {
+    @Flag(help: "Make the destination directory equal to the source: replace files, and delete what the source lacks.") var delete = false
+    @Option(help: ArgumentHelp("Neither copy nor delete what matches this gitignore pattern. Repeatable.", valueName: "pattern"))
+    var exclude: [String] = []
+    @Option(help: ArgumentHelp("Read such patterns from a file. Repeatable.", valueName: "file")) var excludeFrom: [String] = []
+    @Flag(help: "List the changes without making them.") var dryRun = false
+
+    func transfer(force: Bool, json: Bool = false) throws -> TransferOptions {
+        try TransferOptions(force: force, deletes: delete, isDryRun: dryRun, excludes: exclude, excludeFiles: excludeFrom, json: json)
+    }
+}
