@@ -99,3 +99,22 @@ def test_an_older_node_gets_one_request_for_each_file(volume, tree, tmp_path, up
     monkeypatch.setattr(Session, "perform", older)
     upload(volume, tmp_path)
     assert (uploads, contents(volume)) == (["PUT"] * len(tree), tree)
+
+
+@pytest.mark.parametrize("kind", ["volume", "nfs"])
+def test_a_directory_is_not_uploaded_through_a_stored_link(request, kind, cluster, tmp_path):
+    handle = request.getfixturevalue(kind)
+    (tmp_path / "runs/1").mkdir(parents=True)
+    (tmp_path / "runs/1/weights").write_bytes(b"first")
+    (tmp_path / "runs/latest").symlink_to("1")
+    cluster.cli(kind, "put", handle.object_id, tmp_path, "/")
+    (tmp_path / "runs/latest").unlink()
+    (tmp_path / "runs/latest/deep").mkdir(parents=True)
+    for name in ("weights", "deep/more"):
+        (tmp_path / "runs/latest" / name).write_bytes(b"second")
+    with pytest.raises(NotADirectoryError, match=r"symbolic link.*/runs/latest"):
+        upload(handle, tmp_path)
+    assert b"".join(handle.read_file("/runs/1/weights")) == b"first"
+    handle.remove_file("/runs/latest")
+    upload(handle, tmp_path)
+    assert [b"".join(handle.read_file(f"/runs/{name}/weights")) for name in ("1", "latest")] == [b"first", b"second"]

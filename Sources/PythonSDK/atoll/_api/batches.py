@@ -63,12 +63,17 @@ class BatchedUpload:
     @property
     def is_useful(self) -> bool:
         """Whether `run` may have anything to do."""
+        return self._suits_batches or any(item.depth for item in self._sources.values())
+
+    @property
+    def _suits_batches(self) -> bool:
         return len(self._sources) > 1 and any(_is_small(item) or self._is_comparable(item) for item in self._sources.values())
 
     def run(self, session: Session) -> None:
         """After a failure it may be called again, and skips the files that it has finished."""
         _threads.run_parallel(self._confirm, list(self._unconfirmed), min(_COMPARISONS_IN_FLIGHT, len(self._unconfirmed)))
-        if not self.is_useful or not session.perform("session_status").get("accepts_batches"):
+        self._refuse_links(session)
+        if not self._suits_batches or not session.perform("session_status").get("accepts_batches"):
             return
         pending = self.remaining
         stored = self._stored(session, [path for path in pending if self._is_comparable(self._sources[path])])
@@ -77,6 +82,30 @@ class BatchedUpload:
         _threads.run_parallel(lambda paths: self._send(session, paths, stored), batches, threads)
         large = [path for path in stored if not _is_small(self._sources[path])]
         _threads.run_parallel(lambda path: self._skip_large(session, path, stored[path]), large, min(_COMPARISONS_IN_FLIGHT, len(large)))
+
+    def _refuse_links(self, session: Session) -> None:
+        """A stored symbolic link in the place of a subdirectory would lead its files to another directory."""
+        children: dict[str, set[str]] = defaultdict(set)
+        for path, source in self._sources.items():
+            directory = posixpath.dirname(path)
+            for _ in range(source.depth):
+                parent = posixpath.dirname(directory)
+                children[parent].add(directory)
+                directory = parent
+        found: list[str] = []
+
+        def look(parent: str) -> None:
+            for path, entry in self._look_up(session, parent, children[parent]):
+                if entry["type"] == "link":
+                    raise errors.about_path("not_a_directory", path, "it is a symbolic link; remove it first")
+                if entry["type"] == "dir" and path in children:
+                    found.append(path)
+
+        # From the top, so that nothing is listed below a directory that is not stored yet.
+        level = list(set(children).difference(*children.values()))
+        while level:
+            _threads.run_parallel(look, level, min(_COMPARISONS_IN_FLIGHT, len(level)))
+            level, found = found, []
 
     def _confirm(self, path: str) -> None:
         source = self._sources[path]

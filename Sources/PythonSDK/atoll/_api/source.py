@@ -5,7 +5,7 @@ import io
 import os
 import stat
 from collections.abc import Callable, Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import IO
 
@@ -22,6 +22,8 @@ class Source:
     content: Path | IO[bytes]
     size: int | None
     mode: int
+    #: How many of its parent directories are part of an uploaded tree, and not named by the caller.
+    depth: int = 0
     _is_consumed: bool = False
 
     @staticmethod
@@ -46,7 +48,7 @@ class Source:
         return Source(content, size, 0o644 if mode is None else mode)
 
     def measured_again(self) -> "Source":
-        return Source.of(self.content, self.mode)
+        return replace(Source.of(self.content, self.mode), depth=self.depth)
 
     def blocks(self, name: str, reach: Callable[[int], None]) -> Iterator[bytes]:
         if self.size is None and self._is_consumed:
@@ -85,7 +87,8 @@ def directory(local: _names.PathLike, remote: _names.PathLike, *, recursive: boo
     for folder, _, names in os.walk(local, onerror=fail):
         for file in (Path(folder, name) for name in sorted(names)):
             if file.is_file():
-                sources[_names.normal_path(f"{root}/{file.relative_to(local)}")] = Source.of(file)
+                relative = file.relative_to(local)
+                sources[_names.normal_path(f"{root}/{relative}")] = replace(Source.of(file), depth=len(relative.parts) - 1)
         if not recursive:
             break
     return sources
