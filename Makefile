@@ -131,13 +131,14 @@ endif
 docs:
 	./docs/tools/cli_reference.py "$(TESTED_ATOLL)"
 
-# Tests the checkers, checks links, length and the command reference, and runs docs/start.md and README.md against real clusters.
+# Tests the checkers, checks links, length and the command reference, and runs three pages against real clusters.
 docs-check:
 	python3 -m unittest discover --quiet --start-directory docs/tools
 	./docs/tools/check_links.py
 	./docs/tools/check_length.py
 	./docs/tools/cli_reference.py --check "$(TESTED_ATOLL)"
 	./docs/tools/run_start.py "$(TESTED_ATOLL)"
+	./docs/tools/run_start.py "$(TESTED_ATOLL)" --page docs/guides/latency.md --timeout 900
 	./deploy/install-packages.sh python3-venv
 	./docs/tools/run_start.py "$(TESTED_ATOLL)" --page README.md --checkout . --unprivileged
 
@@ -226,7 +227,7 @@ bench-dashboard: release python-environment test-packages
 	ATOLL_BINARY=$$(./deploy/binary-path.sh $(SCRATCH)/release release) PYTHONPATH=Tests/PythonSDKTests \
 	    $(SCRATCH)/sdk/venv/bin/python Tests/BrowserTests/bench_first_page.py
 
-# The README's pictures: the report that `make demo` wrote, and the dashboard.
+# The manual's pictures: the report that `make demo` wrote, a sweep, and the dashboard.
 pictures: release python-environment test-packages
 	ATOLL_BINARY=$$(./deploy/binary-path.sh $(SCRATCH)/release release) PYTHONPATH=Tests/PythonSDKTests \
 	    $(SCRATCH)/sdk/venv/bin/python Tests/BrowserTests/readme_pictures.py $(REPORT)/report.html docs/images

@@ -1,7 +1,9 @@
-"""Takes the README's two pictures. Usage: readme_pictures.py REPORT_HTML DIRECTORY. Run by `make pictures`."""
+"""Takes the manual's pictures. Usage: readme_pictures.py REPORT_HTML DIRECTORY. Run by `make pictures`."""
 
 import math
+import os
 import shutil
+import subprocess
 import sys
 import tempfile
 from pathlib import Path
@@ -26,6 +28,16 @@ def comparison(browser, report, path):
     )
 
 
+def sweep(browser, path):
+    """The chart of the guide "Simulate region latency"."""
+    with tempfile.TemporaryDirectory() as scratch:
+        options = ["--simulated", "-w", "checkpoint", "--sweep", "rtt=2ms,10ms,50ms,150ms", "--report", scratch]
+        subprocess.run([os.environ["ATOLL_BINARY"], "compare", *options], check=True)
+        page = browser.new_page(viewport={"width": WIDTH, "height": 800})
+        page.goto(Path(scratch, "report.html").as_uri())
+        page.locator(".sweeps figure").screenshot(path=path)
+
+
 def dashboard(browser, path):
     """The page "Side by side" after the primary region is killed."""
     with tempfile.TemporaryDirectory() as scratch, running_cluster(f"{scratch}/cluster", map="aws") as cluster:
@@ -45,6 +57,7 @@ def main():
     with sync_playwright() as playwright:
         browser = playwright.chromium.launch(executable_path=shutil.which("chromium"))
         comparison(browser, report, directory / "comparison.png")
+        sweep(browser, directory / "sweep.png")
         dashboard(browser, directory / "dashboard.png")
 
 
