@@ -187,7 +187,7 @@ def test_input_may_pause(store, pause, tmp_path):
 @pytest.mark.timeout(900)
 @pytest.mark.parametrize("client", ["command", "http", "python"])
 def test_a_tree_of_over_100_000_files_is_removed(store, client, tmp_path, monkeypatch):
-    write(tmp_path / "part", *map(str, range(1_000)))
+    write(tmp_path / "part", *(f"file-{number}" for number in range(1_000)))
     store("put", "part", "/set/0/0")
     for number in range(1, 10):
         store("cp", "-r", "/set/0/0", f"/set/0/{number}")
