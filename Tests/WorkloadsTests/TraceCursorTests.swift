@@ -44,10 +44,10 @@ import Workloads
         ]
         #expect(
             replay(events, .nfs).operations == [
-                "open", "lock", "read", "write", "sync", "unlock", "close", "open", "lock", "write", "sync", "unlock", "close",
+                "stat", "open", "lock", "read", "write", "sync", "unlock", "close", "open", "lock", "write", "sync", "unlock", "close",
             ])
         #expect(
-            replay(events, .volume).operations == ["open", "read", "write", "close", "commit", "open", "write", "close", "commit"])
+            replay(events, .volume).operations == ["stat", "open", "read", "write", "close", "commit", "open", "write", "close", "commit"])
     }
 
     @Test func aNameThatIsMissingIsNoFailure() {
