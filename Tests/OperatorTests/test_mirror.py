@@ -249,6 +249,14 @@ def test_get_deletes_nothing_below_a_mount_point(volume, tmp_path):
     assert subprocess.check_output(command, cwd=tmp_path, text=True) == "tree/old/mnt/data\ntree/stored/data\n"
 
 
+def test_a_name_of_the_wrong_type_fails_with_code_1(volume, tmp_path):
+    write(tmp_path, "tree/sub/file", "parent/tree/sub")
+    volume("put", "tree", "/tree")
+    assert "not a directory" in volume.refused("get", "/tree", "parent", code=1)
+    assert files(tmp_path / "parent") == ["tree/sub"]
+    assert "is a directory" in volume.refused("put", "-", ".", code=1)
+
+
 def test_unclear_requests_are_refused(volume, tmp_path):
     write(tmp_path, "tree/file", "other/mine")
     volume("put", "tree", "/tree")

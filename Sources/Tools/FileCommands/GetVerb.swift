@@ -90,6 +90,9 @@ package struct GetVerb: Sendable {
 
     private func fetch(_ tree: RemoteTree, _ files: Files) async throws -> TransferTotals {
         if let taken = tree.taken { throw exists(taken) }
+        if !options.force, let blocked = tree.directories.first(where: { $0.local == .other }) {
+            throw CommandFailure(operation, blocked.item.local.shown, "it is not a directory", hint: "add --force to replace it")
+        }
         return try await TreeDownload(tree, files, options).run()
     }
 

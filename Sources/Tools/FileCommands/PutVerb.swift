@@ -246,7 +246,7 @@ package struct PutVerb: Sendable {
 
     private func storeInput(_ files: Files, _ destination: FilePath) async throws -> TransferTotals {
         guard !destination.isRoot else {
-            throw CommandFailure.usage(operation, remote, "the standard input has no name", hint: "name the remote file")
+            throw CommandFailure(operation, files.shown(destination), "it is a directory", hint: "name the remote file")
         }
         let progress = ProgressLine(operation, total: nil)
         defer { progress.end() }

@@ -35,7 +35,7 @@ struct IgnoreRules: Sendable {
         if isNegated { text.removeFirst() }
         let isForDirectories = text.last == LocalPath.separator
         if isForDirectories { text.removeLast() }
-        // In git, `./name` matches nothing. Whoever types it means `/name`.
+        // `./name` is read as `/name`; in git it would match nothing.
         let names = text.split(separator: LocalPath.separator).filter { !$0.elementsEqual(".".utf8) }
         guard !names.isEmpty else { return }
         var components: [Component] = names.map { $0.elementsEqual("**".utf8) ? .names : .name(LocalPath.terminated(Array($0))) }

@@ -56,7 +56,6 @@ struct RemoteTree: Sendable {
             if let parent = directories[index].parent { directories[parent].hasWantedEntries = true }
         }
         directories.removeAll { !$0.isWhole && !$0.hasWantedEntries }
-        if findsTaken, taken == nil { taken = directories.first { $0.local == .other }?.item.local }
     }
 
     /// The wanted entries of a directory, without its subdirectories. Nil if it has vanished.
