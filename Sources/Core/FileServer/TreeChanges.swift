@@ -23,7 +23,7 @@ package struct ContentPatch: Hashable, Sendable {
     }
 }
 
-/// The most objects that one recursive change may touch.
+/// The most objects that one step of a recursive removal takes away.
 private let treeLimit: UInt32 = 100_000
 
 /// Changes of a tree as the seam speaks of them, turned into operations of the namespace. The same
@@ -220,7 +220,7 @@ extension NamespaceTree {
         } else {
             (directory, last) = (try parent(of: to), try name(of: to))
         }
-        let copy = NamespaceOperation.copyTree(source: source.inode, parent: directory, name: last, limit: treeLimit)
+        let copy = NamespaceOperation.copyTree(source: source.inode, parent: directory, name: last, limit: .max)
         guard let existing = entry(directory, last), existing.type != .directory else { return copy }
         guard source.type != .directory else { throw refuse(.notDirectory, to, "it is a file, and \(from) is a directory") }
         guard existing.inode != source.inode else { throw refuse(.invalid, to, "it is the same file as \(from)") }

@@ -60,7 +60,10 @@ extension NodeState {
     func isLarge(_ payload: [UInt8], for id: GroupID) -> Bool {
         let limit = settings.largeChangeRecords
         return groups.with(id) { group in
-            (group.hasUploads || group.filesystem?.kind == .volume) && group.machine.files?.isLarge(payload, records: limit) == true
+            if group.hasUploads || group.filesystem?.kind == .volume {
+                return group.machine.files?.isLarge(payload, records: limit) == true
+            }
+            return group.inodes >= limit && group.machine.files?.isLargeCopy(payload, objects: limit) == true
         } ?? false
     }
 
@@ -166,8 +169,15 @@ extension NodeState {
 extension FilesMachine {
     /// The fewest bytes that a change set takes for a record, roughly: that of a removed name.
     private static var bytesPerRecord: Int { 64 }
-    /// No rollback command is longer.
-    private static var rollbackBytes: Int { 1_024 }
+    /// No command that rolls back or copies a tree is longer.
+    private static var shortCommandBytes: Int { 1_024 }
+
+    func isLargeCopy(_ payload: [UInt8], objects: Int) -> Bool {
+        guard payload.count <= Self.shortCommandBytes, case .namespace(let command)? = (try? FilesCommand(xdr: payload))?.body else {
+            return false
+        }
+        return namespace.tree.isLargeCopy(command.operation, objects: objects)
+    }
 
     /// Whether the command may change `records` records or more. Decodes only short commands.
     func isLarge(_ payload: [UInt8], records: Int) -> Bool {
@@ -179,7 +189,7 @@ extension FilesMachine {
             return (uploads.size(of: id, parts: parts) ?? 0) / Self.bytesPerRecord >= records
         default:
             if payload.count / Self.bytesPerRecord >= records { return true }
-            guard payload.count <= Self.rollbackBytes, case .namespace(let command)? = (try? FilesCommand(xdr: payload))?.body,
+            guard payload.count <= Self.shortCommandBytes, case .namespace(let command)? = (try? FilesCommand(xdr: payload))?.body,
                 case .rollback(let version, _) = command.operation, let old = try? namespace.tree(at: version)
             else { return false }
             return old.differs(from: namespace.tree, inAtLeast: records)

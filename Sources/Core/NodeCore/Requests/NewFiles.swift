@@ -6,8 +6,8 @@ import Primitives
 /// Counts the objects that a change would add to a tree. A name that exists counts as none, because the change then replaces the
 /// object, fails, or is a retry. Parents that a path operation creates on its way are not counted.
 struct NewFiles {
-    /// No single change adds more: a recursive copy is the largest.
-    static let most = UInt64(NamespaceLimits.treeObjects)
+    /// No single change adds more to `tree`: the largest is a copy of all of it, or a batch.
+    static func most(in tree: NamespaceTree) -> UInt64 { max(tree.statistics.inodes, UInt64(NamespaceLimits.treeObjects)) }
 
     private let tree: NamespaceTree
     private let enough: UInt64
@@ -68,5 +68,13 @@ struct NewFiles {
             for entry in entries where entry.type == .directory { directories.append((entry.inode, 0)) }
         }
         return total
+    }
+}
+
+extension NamespaceTree {
+    /// Whether `change` copies a tree of `objects` or more. Visits about that many.
+    func isLargeCopy(_ change: NamespaceOperation, objects: Int) -> Bool {
+        guard case .copyTree = change else { return false }
+        return NewFiles(in: self, enough: UInt64(objects), currentNumber: { $0 }).count(change) >= objects
     }
 }

@@ -57,7 +57,7 @@ extension NodeState {
         guard operation.mayCreate, let volume = sessions[session.id]?.volume else { return }
         if case .batch(let batch) = operation, sessions[session.id]?.batches.result(of: batch.id) != nil { return }
         let left = filesLeft()
-        guard left < NewFiles.most else { return }
+        guard left < NewFiles.most(in: volume.view) else { return }
         let files = NewFiles(in: volume.view, enough: left + 1) { volume.numbers?.now($0) ?? $0 }
         try refuseBeyondFileLimit(adding: files.count(operation), session, operation)
     }
@@ -65,7 +65,7 @@ extension NodeState {
     /// The check for a change of a network file system, at its leader: the client's node may have no replica.
     func checkFileLimit(for change: NamespaceOperation, _ session: SessionContext) throws(Interrupt) {
         let left = filesLeft()
-        guard left < NewFiles.most, let tree = liveTree(of: session.group) else { return }
+        guard left < .max, let tree = liveTree(of: session.group), left < NewFiles.most(in: tree) else { return }
         guard NewFiles(in: tree, enough: left + 1, currentNumber: { $0 }).count(change) > left else { return }
         throw .failure(fileLimitFailure("create", session.filesystem.description))
     }

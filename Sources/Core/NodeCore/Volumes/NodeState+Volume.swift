@@ -90,6 +90,7 @@ extension NodeState {
         case .makeDirectory, .remove, .rename, .exchange, .link, .symlink, .makeNode, .setAttributes, .zeroRange, .copy, .setXattr,
             .removeXattr:
             let command = try staged(session, operation) { (tree) throws(FileFailure) in try tree.change(for: operation) }
+            if case .copyTree = command, try stageLargeCopy(command, session, operation, &progress) { return .done }
             let result = try stage(command, session, operation)
             switch (operation, result) {
             case (.setAttributes, .attributes(let attributes)), (.makeNode, .attributes(let attributes)): return .attributes(attributes)
@@ -121,6 +122,30 @@ extension NodeState {
             _ = try proposeChange(.resolveConflict(id: index, .dismiss), session, operation, Step(.propose), &progress)
             return .done
         }
+    }
+
+    /// Copies a large tree in a job, while the session's other changes wait. Returns false if the caller must stage the copy itself.
+    private mutating func stageLargeCopy(
+        _ copy: NamespaceOperation, _ session: SessionContext, _ operation: FileOperation, _ progress: inout RequestProgress
+    ) throws(Interrupt) -> Bool {
+        guard let volume = sessions[session.id]?.volume, volume.journal == nil else { return false }
+        let (staged, context) = (volume.staged, commandContext(session, as: nil))
+        if !progress.session.holdsVersion {
+            guard staged.tree.isLargeCopy(copy, objects: settings.largeChangeRecords) else { return false }
+            progress.session.holdVersion()
+            _ = updateVolume(session.id) { $0.isChangingVersion = true }
+        }
+        let job = try compute(Step(.compute), isLarge: true, &progress) { () -> (NamespaceTree, NamespaceState, FilesResult) in
+            var state = staged
+            let result = FilesResult(state.apply(copy, context: context))
+            return (staged.tree, state, result)
+        }
+        let (before, after, result) = job
+        // A store that was already in flight has changed the tree.
+        guard before.records.isIdentical(to: staged.tree.records) else { return false }
+        if case .failed(let failure) = result { throw .failure(failure.about(operation)) }
+        _ = updateVolume(session.id) { ($0.staged, $0.changes) = (after, $0.changes + 1) }
+        return true
     }
 
     /// While a commit or reload moves the session to another version, its changes wait: none may
