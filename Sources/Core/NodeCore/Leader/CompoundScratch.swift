@@ -9,6 +9,8 @@ struct CompoundScratch {
     private(set) var changedDirectories: [ChangeInfo] = []
     /// The content that a read returns, and the read's position in the compound.
     private var read: (number: Int, content: ReadContent)?
+    /// The change that a request has resolved to, and the request's position in the compound.
+    var change: (number: Int, operation: NamespaceOperation)?
     /// The placement of the stored chunks: empty if no copies are needed, nil before it has begun.
     private(set) var placements: [UInt64]?
     /// Enough nodes have the stored chunks, so the change may be proposed.

@@ -134,7 +134,7 @@ extension NodeState {
             if !progress.hasBegun(Step(.propose, number)) {
                 try served(session) { (tree) throws(FileFailure) in try tree.refuseTaken(name, in: directory, for: object) }
             }
-            let command = try served(session) { (tree) throws(FileFailure) in try tree.change(for: request) }
+            let command = try changeOnce(for: request, number, session, &progress)
             return try change(command, as: Credentials(user: object.owner, group: object.group), number, session, &progress)
         case .statistics:
             var statistics = try served(session) { (tree) throws(FileFailure) in tree.fileStatistics }
@@ -176,10 +176,18 @@ extension NodeState {
         case .readFiles(let paths): return try serveReadFiles(paths, number, session, &progress)
         case .client(let request): return try serveClient(request, number, session, &progress)
         case .lock, .unlock, .reclaimLock, .endSession: return try serveLock(request, number, session, &progress, into: &effects)
-        default:
-            let command = try served(session) { (tree) throws(FileFailure) in try tree.change(for: request) }
-            return try change(command, number, session, &progress)
+        default: return try change(try changeOnce(for: request, number, session, &progress), number, session, &progress)
         }
+    }
+
+    /// Resolves a request's paths once. In the tree that the change has produced, they could resolve differently or fail.
+    private func changeOnce(for request: FileRequest, _ number: Int, _ session: ServedSession, _ progress: inout RequestProgress)
+        throws(Interrupt) -> NamespaceOperation
+    {
+        if let change = progress.compound.change, change.number == number { return change.operation }
+        let operation = try served(session) { (tree) throws(FileFailure) in try tree.change(for: request) }
+        progress.compound.change = (number, operation)
+        return operation
     }
 
     func served<Result>(
