@@ -61,6 +61,10 @@ import Testing
                 secretHash: .zero, scopes: [.clusterAdmin, .filesystem(FilesystemID(kind: .nfs, high: 1, low: 2), write: true)], about: "",
                 expiry: WallTime(nanoseconds: -5)),
             .stopApp(.name("n", .main), .finished), .updateNode(NodeID(1), endpoints: [], weight: nil), .expire, .nothing,
+            .trashFilesystem(FilesystemID(kind: .nfs, high: 1, low: 2), seconds: 9),
+            .undeleteFilesystem(FilesystemID(kind: .nfs, high: 1, low: 2), as: "x"),
+            .emptyTrash(TrashDisposal([FilesystemID(kind: .volume, high: 1, low: 2)], asOf: 7, reason: .lowDisk)),
+            .scheduleSnapshots(FilesystemID(kind: .nfs, high: 1, low: 2), SnapshotPlan(seconds: 60, keep: 3)),
         ]
         for (number, action) in actions.enumerated() {
             let stamp = ClientStamp(client: ClientID(high: 7, low: 8), sequence: 3, acknowledged: 1, opened: 9)

@@ -118,7 +118,7 @@ def test_run_follows(cluster, released, tmp_path, tag):
         ("volume/data@1:/data:follow", "only a tag can be followed"),
         ("volume/data:/data:folow", "SOURCE:PATH:follow"),
         ("nfs/share:/data:follow", "only a volume"),
-        ("nfs/share@1:/data", "has no versions"),
+        ("nfs/share@hourly:/data:follow", "only a volume"),
     ],
 )
 def test_run_explains_a_wrong_mount(cluster, mount, reason):

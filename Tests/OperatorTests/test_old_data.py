@@ -80,8 +80,15 @@ def test_snapshots_of_an_earlier_release_open(deploy, release):
     oldest = deployment.json("volume", "history", "old-volume", "--limit", 1000)["versions"][-1]["version"]
     wait_for(lambda: deployment.cli("volume", "tag", "old-volume", "oldest", "--at", oldest, check=False).returncode == 0)
     deployment.cli("volume", "prune", "old-volume", "--keep", 1, "--yes")
+    deployment.cli("nfs", "snapshot", "create", "old-nfs", "upgraded")
+    deployment.cli("nfs", "rm", "old-nfs", "/snapshot", "-r")
+    for kind in ["volume", "nfs"]:
+        deployment.cli(kind, "delete", f"old-{kind}", "--yes")
     node.kill()
     deployment.start()
+    for kind in ["volume", "nfs"]:
+        wait_for(lambda kind=kind: deployment.cli(kind, "undelete", f"old-{kind}", check=False).returncode == 0)
+    assert deployment.cli("nfs", "get", "old-nfs@upgraded", "/snapshot/chunked", "-").stdout == NUMBERS
     assert deployment.cli("volume", "get", "old-volume", "/snapshot/chunked", "-", "--at", "oldest").stdout == NUMBERS
     assert [row["tags"] for row in deployment.json("volume", "history", "old-volume")["versions"]] == [[], ["oldest"]]
 

@@ -21,6 +21,8 @@ extension FileOperation {
         case .diff(let from, let to, _): "\(from)..\(to)"
         case .rollback(let version): version.description
         case .versions(.changeTag(let change, _)): "'\(change.name)'"
+        case .versions(.snapshots(.take(let name, _)?)), .versions(.snapshots(.delete(let name)?)): "'\(name)'"
+        case .versions(.snapshots): "snapshots"
         case .versions: "tags"
         case .resolveConflict(let index, _): "conflict \(index)"
         case .clone(let target, _): "into \(target)"

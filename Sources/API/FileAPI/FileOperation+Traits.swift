@@ -68,6 +68,7 @@ extension FileOperation {
         case .configureQuota: ("configure_quota", .change)
         case .versions(.changeTag): ("tag", [.change, .volume])
         case .versions(.tags), .versions(.tagHistory): ("tags", [.query, .volume])
+        case .versions(.snapshots(let change)): change == nil ? ("snapshots", .query) : ("snapshot", .change)
         case .versions: ("watch", [.query, .volume])
         case .clone: ("clone", [])
         case .batch: ("batch", .change)

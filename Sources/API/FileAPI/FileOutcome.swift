@@ -37,6 +37,7 @@ package enum FileValue: Hashable, Sendable {
     case history([VersionSummary])
     case tags([VersionTag])
     case tagMoves([TagMove])
+    case snapshots([FileSnapshot])
     case changes([PathChange], truncated: Bool)
     case conflicts([ConflictSummary])
     /// Of `testLock`: the lock in the way.

@@ -132,8 +132,8 @@ extension APIClient {
         return try FilesystemReport(json: try await json(call))
     }
 
-    package func delete(_ id: FilesystemID) async throws(FileFailure) {
-        _ = try await exchange(Call(.DELETE, "/v1/filesystems/\(id)", object: id.description))
+    package func delete(_ id: FilesystemID, permanently: Bool = false) async throws(FileFailure) {
+        _ = try await exchange(Call(.DELETE, "/v1/filesystems/\(id)\(permanently ? "?permanent=true" : "")", object: id.description))
     }
 
     // MARK: Environments

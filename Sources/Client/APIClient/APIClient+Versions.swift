@@ -18,8 +18,12 @@ extension APIClient {
 
     package func resolve(_ reference: VersionReference, in volume: FilesystemID) async throws(FileFailure) -> VersionID {
         switch reference {
-        case .number(let version): version
-        case .tag(let name): try await tag(name, of: volume).version
+        case .number(let version): return version
+        case .tag(let name) where volume.kind == .nfs:
+            let all = try await snapshots(of: volume).snapshots
+            guard let snapshot = all.first(where: { $0.name == name }) else { throw .unknownSnapshot(name) }
+            return snapshot.version
+        case .tag(let name): return try await tag(name, of: volume).version
         }
     }
 
@@ -49,7 +53,7 @@ extension APIClient {
         let call = try tagCall(.POST, name, volume, suffix: "/rollback", client: client).with { writer in
             writer.object { $0.field("if_version", expected?.rawValue) }
         }
-        return try TagPosition(json: try await versionJSON(call, feature: "tag history"))
+        return try TagPosition(json: try await json(call, feature: "tag history"))
     }
 
     package func deleteTag(_ name: String, of volume: FilesystemID, client: String = "") async throws(FileFailure) {
@@ -59,7 +63,7 @@ extension APIClient {
     /// The moves of one tag, or of all, newest first.
     package func tagHistory(of volume: FilesystemID, tag: String?) async throws(FileFailure) -> [TagMove] {
         let call = Call(.GET, "/v1/filesystems/\(volume)/tag-history\(Self.query([("tag", tag)]))", object: volume.description)
-        return try await versionJSON(call, feature: "tag history").rows("moves") { row throws(FileFailure) in try TagMove(json: row) }
+        return try await json(call, feature: "tag history").rows("moves") { row throws(FileFailure) in try TagMove(json: row) }
     }
 
     /// With `awaiting`, the node answers once all of them show that version, or after that time. `local` asks only this node.
@@ -71,13 +75,13 @@ extension APIClient {
             ("wait_ms", awaiting.map { "\(max(0, $0.wait.inNanoseconds) / 1_000_000)" }), ("local", local ? "true" : nil),
         ])
         let call = Call(.GET, "/v1/filesystems/\(volume)/followers\(query)", object: volume.description)
-        return try FollowerList(json: try await versionJSON(call, feature: "list of followers"))
+        return try FollowerList(json: try await json(call, feature: "list of followers"))
     }
 
     /// The report's id is a secret of the follower. The node lists a hash of it.
     package func report(_ follower: FollowerReport, of volume: FilesystemID) async throws(FileFailure) {
         let call = Call(.POST, "/v1/filesystems/\(volume)/followers", object: volume.description).with { follower.write(to: &$0) }
-        _ = try await versionJSON(call, feature: "list of followers")
+        _ = try await json(call, feature: "list of followers")
     }
 
     /// One blocking query, which is not retried. `wait` also determines how soon a node that hangs is noticed.
@@ -100,7 +104,10 @@ extension APIClient {
         return Call(method, "/v1/filesystems/\(volume)/tags/\(name)\(suffix)\(query)", object: "tag '\(name)'")
     }
 
-    private func versionJSON(_ call: Call, feature: String = "tags or watches") async throws(FileFailure) -> JSON {
+    private func versionJSON(_ call: Call) async throws(FileFailure) -> JSON { try await json(call, feature: "tags or watches") }
+
+    /// For a route that older nodes lack.
+    func json(_ call: Call, feature: String) async throws(FileFailure) -> JSON {
         do throws(FileFailure) { return try await json(call) } catch {
             guard error.isMissingRoute else { throw error }
             throw FileFailure(

@@ -38,7 +38,7 @@ extension DelegationTable {
             return nil
         // Of volumes, which are not delegated; and what no client sees.
         case .openReference, .releaseReference, .releaseReferences, .configure, .configureFields, .commitChanges, .rollback,
-            .resolveConflict, .pruneVersions, .changeTag, .changeWriter:
+            .resolveConflict, .pruneVersions, .changeTag, .changeWriter, .changeSnapshots:
             return nil
         }
     }

@@ -234,6 +234,13 @@ extension FileRequest: XDRCodable {
         case .ifNamed(let conditions):
             writer.write(UInt32(48))
             writer.write(conditions)
+        case .snapshots: writer.write(UInt32(49))
+        case .changeSnapshots(let change):
+            writer.write(UInt32(50))
+            writer.write(change)
+        case .inSnapshot(let version):
+            writer.write(UInt32(51))
+            writer.write(version)
         case .asClient(let number):
             writer.write(UInt32(40))
             writer.write(number)
@@ -339,6 +346,9 @@ extension FileRequest: XDRCodable {
         case 46: self = .marked(try reader.value())
         case 47: self = .receipt(try reader.value(), try reader.value(), try reader.value())
         case 48: self = .ifNamed(try reader.array(limit: NameCondition.limit))
+        case 49: self = .snapshots
+        case 50: self = .changeSnapshots(try reader.value())
+        case 51: self = .inSnapshot(try reader.value())
         case 40: self = .asClient(try reader.uint64())
         case 39: self = .extents(try reader.value(), offset: try reader.uint64(), limit: try reader.uint32())
         case 37: self = .copyRange(source: try reader.value(), target: try reader.value(), try reader.value())

@@ -80,6 +80,11 @@ package enum FileRequest: Hashable, Sendable {
     case batch(BatchPortion)
     /// Answered with an optional `FileSlice` for each path, as bytes. The files' content comes beside the reply.
     case readFiles([FilePath])
+    /// Answered with the list of `FileSnapshot`s, as bytes. This and the next two require feature level 18.
+    case snapshots
+    case changeSnapshots(SnapshotChange)
+    /// Last in a compound, and without a result: the compound reads this snapshot instead of the live tree.
+    case inSnapshot(VersionID)
 }
 
 /// A server's stage of one open file of one client session: writes that are not yet committed.

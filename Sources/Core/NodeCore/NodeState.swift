@@ -180,6 +180,7 @@ package struct NodeState {
             housekeeping(into: &effects)
             upkeepDue(into: &effects)
             expireVersions(into: &effects)
+            takeScheduledSnapshots(into: &effects)
             renewHolds(into: &effects)
             watchSilentClients(into: &effects)
             effects.append(.startTimer(.housekeeping, generation: 0, at: now + .seconds(1)))

@@ -22,10 +22,11 @@ extension NodeService {
     /// A client that learns that its file system is gone discards what it has for it, so a catalog that may be behind must not say so.
     func filesystem(_ id: FilesystemID, _ operation: String) async throws(FileFailure) -> FilesystemRecord {
         var known = await catalog()
-        if known.filesystems[id] == nil {
+        func mayBeOutdated() -> Bool { known.filesystems[id].map { $0.deletion != nil } ?? true }
+        if mayBeOutdated() {
             let failure = await catchUpWithCatalog(within: .seconds(2))
             known = await catalog()
-            if let failure, known.filesystems[id] == nil {
+            if let failure, mayBeOutdated() {
                 throw FileFailure(
                     .unavailable, operation: operation, object: id.description,
                     cause: "this node does not know it, and cannot confirm that its catalog is current: \(failure.cause)",

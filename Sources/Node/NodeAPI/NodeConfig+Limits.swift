@@ -30,6 +30,9 @@ package struct NodeLimits: Sendable, Hashable, Codable {
     /// Bytes a second that are fetched to make up for missing chunks. Default 32 MiB, range 64 KiB to 10 GiB.
     package var repairBytesPerSecond: UInt64 = 32 << 20
 
+    /// Seconds for which a file system that is deleted through this node can be undeleted. Default (nil) a day; 0 for no trash.
+    package var trashSeconds: UInt64?
+
     /// A quarter of the grace.
     package var touchSpan: Duration { .milliseconds(garbageGraceSeconds * 250) }
 
@@ -50,6 +53,7 @@ package struct NodeLimits: Sendable, Hashable, Codable {
         case upkeepIntervalSeconds = "upkeep_interval_s"
         case garbageGraceSeconds = "garbage_grace_s"
         case repairBytesPerSecond = "repair_bytes_per_s"
+        case trashSeconds = "trash_s"
     }
 
     package init(from decoder: any Decoder) throws {
@@ -66,5 +70,6 @@ package struct NodeLimits: Sendable, Hashable, Codable {
         upkeepIntervalSeconds = try values.decodeIfPresent(UInt64.self, forKey: .upkeepIntervalSeconds) ?? upkeepIntervalSeconds
         garbageGraceSeconds = try values.decodeIfPresent(UInt64.self, forKey: .garbageGraceSeconds) ?? garbageGraceSeconds
         repairBytesPerSecond = try values.decodeIfPresent(UInt64.self, forKey: .repairBytesPerSecond) ?? repairBytesPerSecond
+        trashSeconds = try values.decodeIfPresent(UInt64.self, forKey: .trashSeconds)
     }
 }

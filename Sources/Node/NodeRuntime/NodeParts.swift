@@ -116,6 +116,7 @@ struct NodeParts {
         settings.sessionLimit = config.limits.sessions
         settings.fileLimit = config.limits.files ?? MemoryLimit.defaultFileLimit()
         settings.garbage.grace = .seconds(config.limits.garbageGraceSeconds)
+        if let seconds = config.limits.trashSeconds { settings.upkeep.trashSeconds = UInt32(clamping: seconds) }
         settings.upkeep.interval = .seconds(config.limits.upkeepIntervalSeconds)
         settings.upkeep.repairBytesPerSecond = config.limits.repairBytesPerSecond
         settings.replicaGrace = .seconds(config.limits.replicaGraceSeconds)

@@ -307,7 +307,7 @@ package struct BackupJob: Sendable {
         let all = (try? await client.filesystems(kind: .nfs)) ?? []
         for clone in all where clone.label.hasPrefix(Self.clonePrefix + store.id) && Self.isTemporary(clone.label) {
             do throws(FileFailure) {
-                try await client.delete(clone.id)
+                try await client.discard(clone.id)
             } catch {
                 guard error.code != .notFound, error.code != .stale else { continue }
                 Terminal.error("warning: cannot delete the temporary clone '\(QualifiedName(clone))': \(error.cause)")

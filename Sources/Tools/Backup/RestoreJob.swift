@@ -269,7 +269,7 @@ package struct RestoreJob: Sendable {
                     .write(tree)
             }
             guard let mismatch = try await mismatch(staging.id, tree, item, store, client) else { return }
-            try await client.delete(staging.id)
+            try await client.discard(staging.id)
             throw CommandFailure(
                 operation, "'\(item.name)'", "the restored copy failed verification and was deleted: \(mismatch.cause)",
                 hint: "run the same command again")

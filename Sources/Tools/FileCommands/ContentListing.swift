@@ -32,7 +32,7 @@ package struct ContentListing: Sendable {
             let client = $0.client
             let chosen = try await client.select(name, target, allEnvironments: allEnvironments, Self.operation)
             if reference != nil, let share = chosen.first(where: { $0.id.kind == .nfs }) {
-                throw CommandFailure.usage(Self.operation, share.label, "a network file system has no versions", hint: "omit the version")
+                throw CommandFailure.usage(Self.operation, share.label, "its snapshots are checked with it", hint: "omit the snapshot")
             }
             var rows: [Row] = []
             for (filesystem, outcome) in try await ContentChecks.run(chosen, client, within: target.limit ?? .seconds(86_400)) {

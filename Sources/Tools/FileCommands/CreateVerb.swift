@@ -1,11 +1,11 @@
 package import APIClient
-package import APISchema
+import APISchema
 import Console
 import FileAPI
-package import LocalCluster
+import LocalCluster
 import Primitives
 
-/// `create`, `list`, `rename` and `delete` of either kind.
+/// `create`, `list` and `rename` of either kind.
 extension FilesystemVerb {
     package func create(_ new: NewFilesystem, json: Bool) async throws {
         let name = new.name ?? ""
@@ -80,26 +80,5 @@ extension FilesystemVerb {
             }
             Terminal.line("Renamed \(kind.noun) '\(old)' to '\(new)'.")
         }
-    }
-
-    package func delete(_ name: String, allowMissing: Bool, yes: Bool) async throws {
-        try await run { connection in
-            let report: FilesystemReport
-            do {
-                report = try await find(name, connection)
-            } catch let failure as CommandFailure where allowMissing && failure.object == "'\(name)'" {
-                return Terminal.line("There is no \(kind.noun) '\(name)'.")
-            }
-            try await delete(report, yes: yes, connection)
-        }
-    }
-
-    /// Asks first, or takes `yes`.
-    package func delete(_ report: FilesystemReport, yes: Bool, _ connection: Connection) async throws {
-        try Terminal.confirm(
-            "Irrevocably delete \(kind.noun) '\(report.label)' (\(report.id)) and all its data?", yes: yes, operation: operation,
-            object: report.label)
-        try await FailureNames(report, operation).run { try await connection.client.delete(report.id) }
-        Terminal.line("Deleted \(kind.noun) '\(report.label)' (\(report.id)).")
     }
 }

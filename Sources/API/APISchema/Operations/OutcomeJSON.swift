@@ -78,6 +78,9 @@ extension FileValue {
         case .tagMoves(let moves):
             writer.field("type", "tag_moves")
             writer.field("moves", moves)
+        case .snapshots(let snapshots):
+            writer.field("type", "snapshots")
+            writer.field("snapshots", snapshots)
         case .changes(let changes, let truncated):
             writer.field("type", "changes")
             writer.field("changes", changes)

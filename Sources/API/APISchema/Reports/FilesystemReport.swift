@@ -27,6 +27,16 @@ package struct FilesystemReport: Sendable, Hashable, JSONEncodable {
     package var settings = CreationSettings()
     /// Only in the answer to `GET /v1/filesystems/{id}`: a node was removed, and not every chunk has been found in its place since.
     package var mayLackContent: Bool?
+    /// Nil unless it is in the trash.
+    package var trashed: Trashed?
+
+    package struct Trashed: Sendable, Hashable {
+        package let at: WallTime
+        package let by: String
+        package let expires: WallTime
+
+        package init(at: WallTime, by: String, expires: WallTime) { (self.at, self.by, self.expires) = (at, by, expires) }
+    }
 
     package init(
         id: FilesystemID, name: String?, environment: String, region: RegionID, location: String, durability: String, created: WallTime,
@@ -71,6 +81,12 @@ package struct FilesystemReport: Sendable, Hashable, JSONEncodable {
             settings.writeFields(to: &writer)
             if let mayLackContent { writer.field("may_lack_content", mayLackContent) }
             if let wasCreated { writer.field("created", wasCreated) }
+            guard let trashed else { return }
+            writer.field("deleted_at", trashed.at.rfc3339)
+            writer.field("deleted_at_ns", trashed.at.nanoseconds)
+            writer.field("deleted_by", trashed.by)
+            writer.field("expires_at", trashed.expires.rfc3339)
+            writer.field("expires_at_ns", trashed.expires.nanoseconds)
         }
     }
 
@@ -87,6 +103,10 @@ package struct FilesystemReport: Sendable, Hashable, JSONEncodable {
         version = json["version"]?.uint64.flatMap { UInt32(exactly: $0) }
         settings = CreationSettings(json: json)
         mayLackContent = json["may_lack_content"]?.flag
+        guard let deleter = json["deleted_by"]?.text else { return }
+        trashed = Trashed(
+            at: WallTime(nanoseconds: try json.signed("deleted_at_ns")), by: deleter,
+            expires: WallTime(nanoseconds: try json.signed("expires_at_ns")))
     }
 }
 

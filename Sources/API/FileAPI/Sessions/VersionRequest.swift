@@ -1,6 +1,7 @@
 package import Primitives
 
-/// A request about a volume's tags or new versions. It does not depend on the session's snapshot.
+/// A request about a volume's tags or new versions, or about the snapshots of a network file system. It does not depend on what the
+/// session sees.
 package enum VersionRequest: Hashable, Sendable {
     /// Returns `tags`. It is linearizable unless `mayBeStale`.
     case tags(mayBeStale: Bool)
@@ -13,12 +14,24 @@ package enum VersionRequest: Hashable, Sendable {
     /// Returns `history`, oldest first, once a version from `first` on is complete in this region, or empty after `wait`.
     /// Nil stands for the newest complete version.
     case awaitVersions(first: VersionID?, limit: Int, wait: Duration)
+    /// Returns `snapshots`, oldest first, as they are after the change.
+    case snapshots(SnapshotChange?)
 }
 
 extension FileFailure {
     package static func unknownTag(_ name: String) -> FileFailure {
         FileFailure(
             .notFound, operation: "look up", object: "tag '\(name)'", cause: "there is no such tag", hint: "see `atoll volume tags`")
+    }
+
+    package static func unknownSnapshot(_ name: String) -> FileFailure {
+        FileFailure(
+            .notFound, operation: "look up", object: "snapshot '\(name)'", cause: "there is no such snapshot",
+            hint: "see `atoll nfs snapshot list`")
+    }
+
+    package static func invalidSnapshot(_ name: String) -> FileFailure {
+        FileFailure(.invalid, operation: "snapshot", object: "'\(name.prefix(80))'", cause: "invalid name", hint: VersionTag.nameRule)
     }
 
     package static func invalidTag(_ name: String) -> FileFailure {

@@ -190,11 +190,21 @@ extension CatalogAction: XDRCodable {
         case .noteWriters(let group, let region):
             writer.write(number: 23, group)
             writer.write(region)
+        case .trashFilesystem(let id, let seconds):
+            writer.write(number: 25, id)
+            writer.write(seconds)
+        case .undeleteFilesystem(let id, let name):
+            writer.write(number: 26, id)
+            writer.write(optional: name)
+        case .emptyTrash(let disposal): writer.write(number: 27, disposal)
+        case .scheduleSnapshots(let id, let plan):
+            writer.write(number: 28, id)
+            writer.write(plan)
         }
     }
 
     package init(from reader: inout XDRReader) throws(XDRError) {
-        let number = try reader.uint32("catalog command", in: 1...24)
+        let number = try reader.uint32("catalog command", in: 1...28)
         switch number {
         case 1...6: self = try Self.node(number, &reader)
         case 7: self = .createEnvironment(try reader.value())
@@ -216,6 +226,10 @@ extension CatalogAction: XDRCodable {
         case 21: self = .nothing
         case 22: self = .settlePlacement(try reader.value(), plan: try reader.uint64(), nodes: try reader.uint64())
         case 24: self = .setRegions(try reader.value(), try reader.value(), try reader.value(), expectedRevision: try reader.uint64())
+        case 25: self = .trashFilesystem(try reader.value(), seconds: try reader.uint32())
+        case 26: self = .undeleteFilesystem(try reader.value(), as: try reader.optionalString(limit: CatalogCommand.textLimit))
+        case 27: self = .emptyTrash(try reader.value())
+        case 28: self = .scheduleSnapshots(try reader.value(), try reader.optional())
         default: self = .noteWriters(try reader.value(), try reader.value())
         }
     }

@@ -112,6 +112,14 @@ package enum CatalogAction: Hashable, Sendable {
     case renameFilesystem(FilesystemSelector, to: String)
     /// Frees the name and marks the data for removal.
     case deleteFilesystem(FilesystemSelector, allowMissing: Bool)
+    /// Frees the name and keeps the data for `seconds`. An ephemeral file system is deleted instead. Requires feature level 18.
+    /// The node that proposes it sets `seconds` from its configuration.
+    case trashFilesystem(FilesystemID, seconds: UInt32 = 0)
+    /// Takes a file system out of the trash, under its old name if `as` is nil.
+    case undeleteFilesystem(FilesystemID, as: String?)
+    case emptyTrash(TrashDisposal)
+    /// Sets or ends the snapshot schedule of a network file system. Requires feature level 18.
+    case scheduleSnapshots(FilesystemID, SnapshotPlan?)
     /// Forgets a deleted file system, once no node holds its data.
     case purgeFilesystem(FilesystemID)
     /// Changes what is not nil.

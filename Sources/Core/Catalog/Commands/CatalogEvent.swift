@@ -20,6 +20,8 @@ package struct CatalogEvent: Hashable, Sendable, XDRCodable {
         case expired
         case finished
         case revoked
+        case undeleted
+        case destroyed
     }
 
     /// The index of the log entry that did it.

@@ -85,10 +85,15 @@ package struct FeatureLevel: Hashable, Comparable, Sendable, CustomStringConvert
     /// Holds that outlast a week of operation, commits that a node makes for a silent mount, and their withdrawal for a successor.
     package static let writerHolds = FeatureLevel(17)
 
+    /// Deleted file systems are kept for a while, and can be undeleted.
+    package static let trash = FeatureLevel(18)
+    /// Snapshots of network file systems, and their schedules.
+    package static let snapshots = FeatureLevel(18)
+
     /// The level of a node that declares none: that of the first release.
     package static let baseline = FeatureLevel(4)
     /// The highest level that this program supports.
-    package static let newest = FeatureLevel(17)
+    package static let newest = FeatureLevel(18)
 
     package static func < (a: FeatureLevel, b: FeatureLevel) -> Bool { a.rawValue < b.rawValue }
     package var description: String { "\(rawValue)" }

@@ -81,6 +81,8 @@ package struct FilesystemOptions: Hashable, Sendable, XDRCodable {
     /// What the root directory begins as; nil for the user root's, with mode 755. It is never changed here: replicas that begin with an
     /// empty log begin with it.
     package var root: RootDirectory?
+    /// Of a network file system. Only `scheduleSnapshots` changes it.
+    package var snapshots: SnapshotPlan?
 
     package init() {}
 
@@ -109,9 +111,10 @@ package struct FilesystemOptions: Hashable, Sendable, XDRCodable {
         writer.write(conflictDays)
         writer.write(quotaBytes)
         // Up to wire version 2 a boolean: a file system whose root directory is as it was then is written as then.
-        writer.write(UInt32(origin == nil ? 0 : 1) | UInt32(root == nil ? 0 : 2))
+        writer.write(UInt32(origin == nil ? 0 : 1) | UInt32(root == nil ? 0 : 2) | UInt32(snapshots == nil ? 0 : 4))
         if let origin { writer.write(origin) }
         if let root { writer.write(root) }
+        if let snapshots { writer.write(snapshots) }
     }
     package init(from reader: inout XDRReader) throws(XDRError) {
         version = try reader.uint32()
@@ -119,9 +122,10 @@ package struct FilesystemOptions: Hashable, Sendable, XDRCodable {
         keptVersions = try reader.uint32()
         conflictDays = try reader.uint32()
         quotaBytes = try reader.uint64()
-        let has = try reader.uint32("parts of a file system's options", in: 0...3)
+        let has = try reader.uint32("parts of a file system's options", in: 0...7)
         if has & 1 != 0 { origin = try reader.value() }
         if has & 2 != 0 { root = try reader.value() }
+        if has & 4 != 0 { snapshots = try reader.value() }
     }
 }
 
@@ -132,6 +136,8 @@ package struct FilesystemRecord: Hashable, Sendable, XDRCodable {
         case active
         /// Its name is free again and its mounts get ESTALE; its data goes, then the record (`purgeFilesystem`).
         case deleting(at: WallTime, by: String)
+        /// Deleted as far as clients can tell, but replicated and repaired as before. Requires feature level 18.
+        case trashed(Deletion)
     }
 
     package let id: FilesystemID
@@ -162,18 +168,20 @@ package struct FilesystemRecord: Hashable, Sendable, XDRCodable {
 
     package var kind: FilesystemKind { id.kind }
     package var isEphemeral: Bool { owner != nil }
-    package var isActive: Bool {
-        switch state {
-        case .active: true
-        case .deleting: false
-        }
-    }
+    /// Whether clients may find and use it.
+    package var isActive: Bool { if case .active = state { true } else { false } }
+    /// Whether nodes keep its replicas and chunks: it is active, or in the trash.
+    package var isStored: Bool { if case .deleting = state { false } else { true } }
+    /// Nil unless it is in the trash.
+    package var deletion: Deletion? { if case .trashed(let deletion) = state { deletion } else { nil } }
     /// Whether the group is as its plan says.
     package var isSettled: Bool { settledPlan == planRevision }
     /// Where the leader of the group is wanted.
     package var leaderRegion: RegionID { writers ?? region }
     /// The name, or the id where there is none.
     package var label: String { name ?? id.description }
+    /// For a message about something that it holds up.
+    package var labelWithState: String { deletion == nil ? label : "\(label) (deleted; `atoll gc` empties the trash)" }
 
     package init(
         id: FilesystemID, group: GroupID, name: String?, environment: EnvironmentName, region: RegionID, policy: ReplicationPolicy,
@@ -219,6 +227,9 @@ package struct FilesystemRecord: Hashable, Sendable, XDRCodable {
             writer.write(UInt32(2))
             writer.write(time)
             writer.write(by)
+        case .trashed(let deletion):
+            writer.write(UInt32(3))
+            writer.write(deletion)
         }
         writer.write(owner)
     }
@@ -239,8 +250,9 @@ package struct FilesystemRecord: Hashable, Sendable, XDRCodable {
         options = try reader.value()
         created = try reader.value()
         createdBy = try reader.string(limit: CatalogCommand.principalLimit)
-        switch try reader.uint32("state of a file system", in: 1...2) {
+        switch try reader.uint32("state of a file system", in: 1...3) {
         case 1: state = .active
+        case 3: state = .trashed(try reader.value())
         default: state = .deleting(at: try reader.value(), by: try reader.string(limit: CatalogCommand.principalLimit))
         }
         owner = try reader.optional()

@@ -131,7 +131,7 @@ extension CatalogState {
     }
 
     /// The one place where records are written, but for settlements, which happen most.
-    private mutating func put(_ record: FilesystemRecord) {
+    mutating func put(_ record: FilesystemRecord) {
         filesystems[record.id] = record
         touches.note(record.group)
     }
@@ -178,13 +178,26 @@ extension CatalogState {
                     hint: "clone it into a new one")
             }
             record.options = options
-            record.options.root = before.options.root
+            (record.options.root, record.options.snapshots) = (before.options.root, before.options.snapshots)
         }
         if let policy { record.policy = policy }
         record.policy.scope = before.policy.scope
         guard record != before else { return .filesystem(record, created: false) }
         put(record)
         note(.configured, record.id, command)
+        return .filesystem(record, created: false)
+    }
+
+    mutating func scheduleSnapshots(_ id: FilesystemID, _ plan: SnapshotPlan?, _ command: CatalogCommand) throws(CatalogError)
+        -> CatalogOutcome
+    {
+        var record = try find(.id(id), command.action.operation)
+        if let fault = record.kind == .nfs ? plan?.fault : "a volume has versions and tags instead of snapshots" {
+            throw CatalogError(.invalidArgument, command.action.operation, "'\(record.label)'", fault)
+        }
+        record.options.snapshots = plan
+        put(record)
+        note(.configured, id, command, plan.map { "a snapshot every \($0.seconds) s, keeping \($0.keep)" } ?? "no scheduled snapshots")
         return .filesystem(record, created: false)
     }
 
@@ -205,7 +218,7 @@ extension CatalogState {
             note(.moved, group, command, plan.statement)
             return .done
         }
-        guard let id = groups[group], var record = filesystems[id], record.isActive else {
+        guard let id = groups[group], var record = filesystems[id], record.isStored else {
             throw CatalogError(.notFound, operation, group.description, "no file system has that group")
         }
         guard record.planRevision == expectedRevision else { throw stale(record.planRevision) }
@@ -274,7 +287,7 @@ extension CatalogState {
 
     mutating func noteWriters(_ group: GroupID, _ region: RegionID, _ command: CatalogCommand) throws(CatalogError) -> CatalogOutcome {
         let operation = command.action.operation
-        guard let id = groups[group], var record = filesystems[id], record.isActive else {
+        guard let id = groups[group], var record = filesystems[id], record.isStored else {
             throw CatalogError(.notFound, operation, group.description, "no file system has that group")
         }
         guard record.kind == .volume else {
@@ -319,7 +332,7 @@ extension CatalogState {
     mutating func purgeFilesystem(_ id: FilesystemID, _ command: CatalogCommand) throws(CatalogError) -> CatalogOutcome {
         let operation = command.action.operation
         guard let record = filesystems[id] else { return .done }
-        guard !record.isActive else {
+        guard !record.isStored else {
             throw CatalogError(.refused, operation, id.description, "'\(record.label)' is not deleted", hint: "delete it first")
         }
         filesystems[id] = nil

@@ -86,19 +86,21 @@ extension CatalogState {
 
     // MARK: Leaving
 
-    /// Active file systems whose content may not yet be where the present set of nodes wants it.
+    /// File systems whose content may not yet be where the present set of nodes wants it.
     package var unsettled: [FilesystemRecord] {
-        filesystems.values.filter { $0.isActive && !($0.isSettled && $0.settledNodes == nodesRevision) }
+        filesystems.values.filter { $0.isStored && !($0.isSettled && $0.settledNodes == nodesRevision) }
     }
 
     /// What a node still has that others need, in a few words; nil where it may go.
     package func holdings(of node: NodeID) -> String? {
         var parts: [String] = []
         if catalogPlan?.isVoter(node) ?? false || catalogSettledPlan != catalogPlanRevision { parts.append("a vote in the catalog") }
-        let replicas = filesystems.values.count { $0.isActive && $0.plan.contains(node) }
+        let replicas = filesystems.values.count { $0.isStored && $0.plan.contains(node) }
         if replicas > 0 { parts.append("\(replicas) replica\(replicas == 1 ? "" : "s")") }
         let copying = unsettled
-        if let one = copying.first { parts.append("content of \(one.label)\(copying.count > 1 ? " and \(copying.count - 1) more" : "")") }
+        if let one = copying.first {
+            parts.append("content of \(one.labelWithState)\(copying.count > 1 ? " and \(copying.count - 1) more" : "")")
+        }
         return parts.isEmpty ? nil : parts.joined(separator: ", ")
     }
 

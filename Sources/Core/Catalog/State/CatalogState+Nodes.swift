@@ -190,11 +190,11 @@ extension CatalogState {
                     .refused, operation, id.description, "it votes in the catalog",
                     hint: "drain it first and wait, or remove it by force (`--force`)")
             }
-            let holding = filesystems.values.filter { $0.isActive && $0.plan.contains(id) }
+            let holding = filesystems.values.filter { $0.isStored && $0.plan.contains(id) }
             if let one = holding.first {
                 let more = holding.count > 1 ? " and \(holding.count - 1) more" : ""
                 throw CatalogError(
-                    .refused, operation, id.description, "it holds replicas of \(one.label)\(more)",
+                    .refused, operation, id.description, "it holds replicas of \(one.labelWithState)\(more)",
                     hint: "drain it first and wait, or remove it by force (`--force`)")
             }
             guard node.state == .draining else {

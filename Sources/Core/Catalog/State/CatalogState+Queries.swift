@@ -28,6 +28,11 @@ extension CatalogState {
             if case .deleting(let at, let by) = record.state {
                 throw CatalogError(.notFound, operation, id.description, "it was deleted at \(at.utcText) by \(by)")
             }
+            if let deletion = record.deletion {
+                throw CatalogError(
+                    .notFound, operation, id.description, "it was deleted at \(deletion.at.utcText) by \(deletion.by)",
+                    hint: "`atoll \(id.kind.word) undelete \(id)` restores it")
+            }
             return record
         case .name(let name, let kind, let environment):
             if let kind { try CatalogName.check(kind, name, operation) }
@@ -79,7 +84,7 @@ extension CatalogState {
         var out: [(group: GroupID, plan: ReplicaPlan)] = []
         if let catalogPlan, catalogPlan.contains(node) { out.append((.catalog, catalogPlan)) }
         for (group, id) in groups {
-            guard let record = filesystems[id], record.isActive, record.plan.contains(node) else { continue }
+            guard let record = filesystems[id], record.isStored, record.plan.contains(node) else { continue }
             out.append((group, record.plan))
         }
         return out
@@ -119,7 +124,8 @@ extension CatalogState {
                 id: app.id.description, kind: "app", name: app.name, state: state, created: app.created, createdBy: app.createdBy,
                 stopped: end, tasks: app.tasks)
         }
-        let stored = filesystems.values.filter { environment == nil || $0.environment == environment }.map { record in
+        let listed = filesystems.values.filter { $0.deletion == nil && (environment == nil || $0.environment == environment) }
+        let stored = listed.map { record in
             var end: WallTime?
             if case .deleting(let at, _) = record.state { end = at }
             return CatalogObject(

@@ -150,6 +150,10 @@ package struct CatalogState: Sendable, Equatable {
         case .renameFilesystem(let selector, let name): return try renameFilesystem(selector, to: name, command)
         case .deleteFilesystem(let selector, let allowMissing):
             return try deleteFilesystem(selector, allowMissing: allowMissing, command)
+        case .trashFilesystem(let id, let seconds): return try trashFilesystem(id, seconds: seconds, command)
+        case .undeleteFilesystem(let id, let name): return try undeleteFilesystem(id, as: name, command)
+        case .emptyTrash(let disposal): return emptyTrash(disposal, command)
+        case .scheduleSnapshots(let id, let plan): return try scheduleSnapshots(id, plan, command)
         case .purgeFilesystem(let id): return try purgeFilesystem(id, command)
         case .setOptions(let selector, let options, let policy): return try setOptions(selector, options, policy, command)
         case .changePlacement(let group, let plan, let revision):
@@ -192,6 +196,10 @@ extension CatalogAction {
         case .createFilesystem(let request): "\(request.kind.word) \(request.mode == .lookup ? "look-up" : "create")"
         case .renameFilesystem(let selector, _): "\(selector.word) rename"
         case .deleteFilesystem(let selector, _): "\(selector.word) delete"
+        case .trashFilesystem(let id, _): "\(id.kind.word) delete"
+        case .undeleteFilesystem(let id, _): "\(id.kind.word) undelete"
+        case .emptyTrash: "trash empty"
+        case .scheduleSnapshots: "nfs snapshot schedule"
         case .purgeFilesystem(let id): "\(id.kind.word) purge"
         case .setOptions(let selector, _, _): "\(selector.word) configure"
         case .changePlacement: "placement change"

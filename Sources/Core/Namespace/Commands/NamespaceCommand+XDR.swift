@@ -127,6 +127,9 @@ extension NamespaceOperation: XDRCodable {
         case .changeWriter(let change):
             writer.write(UInt32(32))
             writer.write(change)
+        case .changeSnapshots(let change):
+            writer.write(UInt32(33))
+            writer.write(change)
         case .pruneVersions(let limit):
             writer.write(UInt32(28))
             writer.write(limit)
@@ -164,6 +167,7 @@ extension NamespaceOperation: XDRCodable {
         case 30: return .changeTag(try reader.value())
         case 31: return .changeTag(try reader.value(), by: try reader.value(TagAuthor.self))
         case 32: return .changeWriter(try reader.value())
+        case 33: return .changeSnapshots(try reader.value())
         case 28: return .pruneVersions(try reader.value(VersionLimit.self))
         default: throw .badValue(what: "namespace operation", value: UInt64(tag))
         }

@@ -66,6 +66,8 @@ package enum NamespaceOperation: Hashable, Sendable {
     case changeTag(TagChange, by: TagAuthor? = nil)
     /// Requires feature level 16.
     case changeWriter(WriterChange)
+    /// Requires feature level 18.
+    case changeSnapshots(SnapshotChange)
 }
 
 extension InodeID {

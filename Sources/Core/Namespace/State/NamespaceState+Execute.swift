@@ -54,6 +54,9 @@ extension NamespaceState {
         case .changeWriter(let change):
             try writers.apply(change, at: context.time)
             return .done
+        case .changeSnapshots(let change):
+            try changeSnapshots(change, at: context.time)
+            return .done
         case .pruneVersions(let limit):
             history = prunedHistory(limit, at: context.time)
             return .done
@@ -96,7 +99,8 @@ extension NamespaceState {
 extension NamespaceOperation {
     var mayBeBatched: Bool {
         switch self {
-        case .batch, .commitChanges, .rollback, .resolveConflict, .configure, .configureFields, .pruneVersions, .changeTag, .changeWriter:
+        case .batch, .commitChanges, .rollback, .resolveConflict, .configure, .configureFields, .pruneVersions, .changeTag, .changeWriter,
+            .changeSnapshots:
             false
         default: true
         }
@@ -132,6 +136,7 @@ extension NamespaceOperation {
         case .pruneVersions: "prune"
         case .changeTag: "tag"
         case .changeWriter: "claim"
+        case .changeSnapshots: "snapshot"
         }
     }
 }

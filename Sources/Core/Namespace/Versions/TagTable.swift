@@ -1,6 +1,6 @@
 package import Primitives
 
-/// The tags of a volume. Every tagged version is in the history.
+/// The tags of a volume, or the names of the snapshots of a network file system. Every tagged version is in the history.
 package struct TagTable: Hashable, Sendable {
     /// Ordered by name.
     package private(set) var all: [VersionTag] = []
@@ -13,7 +13,7 @@ package struct TagTable: Hashable, Sendable {
 
     package func names(of version: VersionID) -> [String] { all.filter { $0.version == version }.map(\.name) }
 
-    fileprivate mutating func set(_ name: String, to version: VersionID?) {
+    mutating func set(_ name: String, to version: VersionID?) {
         all.removeAll { $0.name == name }
         guard let version else { return }
         revision += 1

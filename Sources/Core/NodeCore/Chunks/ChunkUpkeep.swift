@@ -20,6 +20,8 @@ package struct UpkeepSettings: Hashable, Sendable {
     package var absence: Duration = .seconds(900)
     /// From the deletion of a file system to the end of its record; default 30 s.
     package var purgeDelay: Duration = .seconds(30)
+    /// How long a file system that is deleted through this node stays in the trash; default one day, 0 for no trash.
+    package var trashSeconds: UInt32 = 86_400
     package init() {}
 }
 

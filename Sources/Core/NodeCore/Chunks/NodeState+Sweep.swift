@@ -61,8 +61,8 @@ extension NodeState {
     /// was purged if its number had been given out: numbers are never given out twice.
     mutating func removeDeletedGroups(among ids: [GroupID], _ state: CatalogState, into effects: inout [Effect]) {
         for id in ids where id != .catalog && groups.contains(id) {
-            if let isActive = state.with(id, { $0.isActive }) {
-                if isActive { continue }
+            if let isStored = state.with(id, { $0.isStored }) {
+                if isStored { continue }
             } else if id.rawValue >= state.nextGroup {
                 continue
             }

@@ -15,6 +15,7 @@ extension NodeState {
         refreshFileCount()
         vouchForSessions(into: &effects)
         purgeDeleted(into: &effects)
+        emptyTrashIfDue(into: &effects)
         beginAdoptions(into: &effects)
         scheduleSurveys(into: &effects)
         if upkeep.due == nil, knowsCatalog { upkeep.scheduleFirstRound(at: now + settings.upkeep.firstRound) }
@@ -38,8 +39,8 @@ extension NodeState {
         let index = try patientReadIndex(.catalog, &progress, into: &effects)
         try waitApplied(.catalog, index, Step(.applied), &progress)
         if progress.background.beginQueries() {
-            let active = catalog.filesystems.values.filter { $0.isActive && hasFiles($0.group) }.map(\.group)
-            upkeep.confirmCatalog(groups: active, now: now)
+            let stored = catalog.filesystems.values.filter { $0.isStored && hasFiles($0.group) }.map(\.group)
+            upkeep.confirmCatalog(groups: stored, now: now)
         }
         // Many are asked at the same time, and all of those looked at again with each answer: so not all of thousands.
         while let first = progress.background.groupsQueried, first < upkeep.groups.count {
@@ -73,7 +74,7 @@ extension NodeState {
     /// The replicas that may receive chunks and that this round has not confirmed as current.
     private var unconfirmedReplicas: [ChunkUpkeep.StaleReplica] {
         catalog.filesystems.values.compactMap { record in
-            guard record.isActive, !upkeep.isConfirmed(record.group) else { return nil }
+            guard record.isStored, !upkeep.isConfirmed(record.group) else { return nil }
             // A planned replica that has not begun receives chunks too.
             guard hasFiles(record.group) || record.plan.contains(settings.id) else { return nil }
             return ChunkUpkeep.StaleReplica(
@@ -93,6 +94,7 @@ extension NodeState {
                 upkeep.forbidSweep()
                 continue
             }
+            if settings.mutant == .trashUnmarked, withRecord(of: group, { $0.isActive }) == false { continue }
             states[group] = state
             let names: ChunkScan =
                 switch settings.mutant {
@@ -173,7 +175,7 @@ extension NodeState {
     /// The first chunks of an adoption: what is missing is waited for while pushes move, and fetched when they do not.
     private mutating func looked(_ adoption: AdoptionQueue.Adoption, _ missing: [ChunkReference], into effects: inout [Effect]) {
         // What is missing of a file system that was deleted meanwhile has been swept.
-        guard groups.contains(adoption.group) || isSpread(adoption.group) && withRecord(of: adoption.group, { $0.isActive }) == true else {
+        guard groups.contains(adoption.group) || isSpread(adoption.group) && withRecord(of: adoption.group, { $0.isStored }) == true else {
             return
         }
         var rest = adoption

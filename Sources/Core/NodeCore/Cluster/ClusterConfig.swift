@@ -76,6 +76,10 @@ package enum NodeMutant: Hashable, Sendable {
     case changesDropped
     /// The scan for the marks of garbage collection forgets older versions.
     case olderVersionsUnmarked
+    /// A session on a snapshot reads the live tree.
+    case snapshotFollowsLiveTree
+    /// Garbage collection does not mark the chunks of file systems in the trash.
+    case trashUnmarked
     /// Other operations on a volume's file do not wait for its store in flight.
     case storeForgotten
     /// A background commit publishes an open file as it was at the last commit, not at its last sync.

@@ -113,6 +113,10 @@ extension NodeState {
         }
         var command = asked
         command.at = civil
+        if case .trashFilesystem(let id, _) = asked.action {
+            let seconds = supports(.trash) ? settings.upkeep.trashSeconds : 0
+            command.action = seconds > 0 ? .trashFilesystem(id, seconds: seconds) : .deleteFilesystem(.id(id), allowMissing: false)
+        }
         // A heartbeat is idempotent. With a stamp it would fail whenever a wall-clock step expires this node's client session.
         if case .heartbeatApp = command.action { command.stamp = nil } else { command.stamp = makeStamp(.catalog) }
         begin(.catalog(request, command.xdrBytes, operation: command.action.operation), deadline: deadline, into: &effects)
@@ -120,6 +124,11 @@ extension NodeState {
 
     /// Refuses a catalog command that the cluster's feature level does not include.
     private func refuseUnsupported(_ action: CatalogAction) -> FileFailure? {
+        switch action {
+        case .undeleteFilesystem, .emptyTrash, .scheduleSnapshots:
+            return supports(.trash) ? nil : unsupported(.trash, operation: action.operation, object: "catalog")
+        default: break
+        }
         let usesScope =
             switch action {
             case .setRegions: true
@@ -231,9 +240,9 @@ extension NodeState {
             // In the order of a whole walk, so that what is known does not depend on how it was learnt.
             let records = touched.compactMap { state.filesystem(of: $0) }.sorted { $0.id < $1.id }
             for record in records { follow(record, into: &effects) }
-            guard records.count < touched.count || !records.allSatisfy(\.isActive) else { return }
-            removeDeletedGroups(among: touched, state, into: &effects)
-            endSessionsOfDeleted(state)
+            let hasDeleted = records.count < touched.count || !records.allSatisfy(\.isActive)
+            if hasDeleted { removeDeletedGroups(among: touched, state, into: &effects) }
+            if hasDeleted || !sessions.keys(where: { $0.isSuspended }).isEmpty { endSessionsOfDeleted(state) }
         }
     }
 
@@ -241,15 +250,15 @@ extension NodeState {
     mutating func follow(_ record: FilesystemRecord, into effects: inout [Effect]) {
         // A halted replica has left Raft, and must not be started again.
         let running = raft.contains(record.group) || halt(of: record.group) != nil
-        let planned = record.isActive && record.plan.contains(settings.id)
+        let planned = record.isStored && record.plan.contains(settings.id)
         // A replica that the plan no longer names stays until the group does without it: its vote, and what
         // only it holds, may be needed until then.
-        let leaving = record.isActive && !record.isSettled && (running || groupHost.hasRestored(record.group))
+        let leaving = record.isStored && !record.isSettled && (running || groupHost.hasRestored(record.group))
         if planned || leaving, !running, !isUnbound || groupHost.hasRestored(record.group) { startGroup(record, into: &effects) }
         // One that was found on the disk and never began goes too: nobody would hear of it otherwise.
         if planned || leaving {
             groupHost.endDeparture(record.group)
-        } else if running || groups.contains(record.group), !record.isActive || groupHost.depart(record.group) {
+        } else if running || groups.contains(record.group), !record.isStored || groupHost.depart(record.group) {
             _ = groupHost.takeRestored(record.group)
             removeGroup(record.group, into: &effects)
         }
@@ -258,8 +267,10 @@ extension NodeState {
     }
 
     private mutating func endSessionsOfDeleted(_ state: CatalogState) {
-        for (id, session) in sessions where state.filesystems.with(session.filesystem, { $0.isActive }) != true {
-            _ = sessions.update(id) { $0.isDeleted = true }
+        for (id, session) in sessions {
+            let (isActive, isStored) = state.filesystems.with(session.filesystem) { ($0.isActive, $0.isStored) } ?? (false, false)
+            guard !isActive || session.isSuspended else { continue }
+            _ = sessions.update(id) { ($0.isSuspended, $0.isDeleted) = (!isActive, $0.isDeleted || !isStored) }
         }
     }
 

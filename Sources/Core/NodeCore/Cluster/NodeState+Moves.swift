@@ -46,7 +46,7 @@ extension NodeState {
         for (id, _) in state.groupTable(after: rebalancer.mover.cursor) where left > 0 && looked < Self.lookedAt {
             looked += 1
             place = id
-            guard let record = state.filesystem(of: id), record.isActive, record.settledPlan > 0 else { continue }
+            guard let record = state.filesystem(of: id), record.isStored, record.settledPlan > 0 else { continue }
             guard !record.isSettled || mayHaveMajority(record.plan, outlook) else { continue }
             let next = nextPlan(
                 id, record.plan, record.policy, writers: record.writers, isSettled: record.isSettled, lost: lost, table, state)

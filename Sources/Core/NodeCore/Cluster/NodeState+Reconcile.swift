@@ -31,7 +31,7 @@ extension NodeState {
             if id == .catalog {
                 guard let plan = state.catalogPlan else { continue }
                 reconcile(id, plan, state.catalogPlanRevision, state, into: &effects)
-            } else if let record = state.filesystem(of: id), record.isActive {
+            } else if let record = state.filesystem(of: id), record.isStored {
                 reconcile(id, record.plan, record.planRevision, state, into: &effects)
             }
         }
@@ -44,7 +44,7 @@ extension NodeState {
         guard id != .catalog else { return isCatalogSettled }
         let nodes = catalog.nodesRevision
         return withRecord(of: id) { record in
-            record.isActive && record.isSettled && record.settledNodes == nodes && !record.policy.scope.isChanging
+            record.isStored && record.isSettled && record.settledNodes == nodes && !record.policy.scope.isChanging
                 && groups.with(id) { $0.configuration.voters.elementsEqual(record.plan.voters.lazy.map(\.node)) } == true
         } ?? false
     }

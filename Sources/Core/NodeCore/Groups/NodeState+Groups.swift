@@ -86,7 +86,7 @@ extension NodeState {
         discardMachine(of: id)
         guard let group = groups.remove(id) else { return }
         leaveRaft(id, into: &effects)
-        let isDeleted = group.filesystem.flatMap { catalogRecord($0) }?.isActive != true
+        let isDeleted = group.filesystem.flatMap { catalogRecord($0) }?.isStored != true
         for who in group.proposals.proposers {
             answerProposer(who, isDeleted ? .failed(gone(group)) : .notLeader(nil), into: &effects)
         }

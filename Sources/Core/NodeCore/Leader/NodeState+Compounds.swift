@@ -32,15 +32,16 @@ extension NodeState {
                 id: compound.session, filesystem: compound.filesystem, group: group,
                 options: SessionOptions(userID: compound.userID, groupID: compound.groupID)), stamp: stamp, groups: compound.enforcedGroups,
             client: compound.client, expectedFile: FileVersion(expectedBy: compound.requests), fence: compound.fence(from: node),
-            mark: compound.mark, conditions: compound.conditions)
-        try awaitDelegations(for: compound.requests, of: group, &progress)
+            mark: compound.mark, conditions: compound.conditions, snapshot: compound.snapshot)
+        if session.snapshot == nil { try awaitDelegations(for: compound.requests, of: group, &progress) }
         // The log checks the fence of a change. A resent change must get its recorded result.
         if stamp == nil, let fence = session.fence, progress.compound.content(ofRead: 0) == nil,
             groups.with(group, { $0.machine.files.map { fence.holds(in: $0.locks) } }) == false
         {
             throw .failure(fence.failure)
         }
-        let count = compound.requests.count - [session.fence != nil, session.mark != nil, session.conditions != nil].count { $0 }
+        let modifiers = [session.fence != nil, session.mark != nil, session.conditions != nil, session.snapshot != nil]
+        let count = compound.requests.count - modifiers.count { $0 }
         while progress.compound.results.count < count {
             let number = progress.compound.results.count
             let result: FileResult
@@ -55,7 +56,7 @@ extension NodeState {
                 let recorded = number == count - 1 ? session.mark.flatMap { try? receipt(for: $0, from: session.logged, session) } : nil
                 result = recorded ?? recordedResult(of: compound.requests[number], number, session, progress) ?? .failed(failure)
             }
-            noteUse(compound.requests[number], result, in: group)
+            if session.snapshot == nil { noteUse(compound.requests[number], result, in: group) }
             progress.compound.append(result)
             if case .failed = result { return }
         }
@@ -140,7 +141,9 @@ extension NodeState {
             var statistics = try served(session) { (tree) throws(FileFailure) in tree.fileStatistics }
             statistics.maximumBytes = groups[session.group]?.machine.files?.namespace.settings.maximumBytes
             return .statistics(statistics)
-        case .close, .enforce, .asClient, .ifLocked, .marked, .ifNamed: return .done
+        case .close, .enforce, .asClient, .ifLocked, .marked, .ifNamed, .inSnapshot: return .done
+        case .snapshots: return serveSnapshots(session)
+        case .changeSnapshots(let wanted): return try change(.changeSnapshots(wanted), number, session, &progress)
         case .receipt(let node, let id, let mark): return try receipt(for: mark, from: LoggedSession(node: node, session: id), session)
         case .write(let key, let offset, let length, let overwrites):
             return try serveWrite(key, offset, length, overwrites: overwrites, number: number, session, payload, &progress)
@@ -194,8 +197,14 @@ extension NodeState {
         _ session: ServedSession, _ body: (NamespaceTree) throws(FileFailure) -> Result
     ) throws(Interrupt) -> Result {
         // By one reference: the group and its machine have dozens of tables.
-        guard let machine = groups.with(session.group, { $0.boxedMachine }), let tree = machine.value.files?.namespace.tree else {
+        guard let machine = groups.with(session.group, { $0.boxedMachine }), var tree = machine.value.files?.namespace.tree else {
             throw .failure(FileFailure(.stale, operation: "use", object: "group \(session.group)", cause: "it is no longer on this node"))
+        }
+        if let version = session.snapshot, settings.mutant != .snapshotFollowsLiveTree {
+            guard let past = machine.value.files?.namespace.snapshotTree(version) else {
+                throw .failure(FileFailure(.stale, operation: "read", object: "snapshot", cause: "the snapshot has been deleted"))
+            }
+            tree = past
         }
         do { return try body(tree) } catch { throw .failure(error) }
     }

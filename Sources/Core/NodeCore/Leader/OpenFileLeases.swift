@@ -77,7 +77,9 @@ extension NodeState {
     func served<Result>(
         contentOf inode: InodeID, _ session: ServedSession, _ body: (NamespaceTree) throws(FileFailure) -> Result
     ) throws(Interrupt) -> Result {
-        guard let copy = server.openFiles.removed(inode, in: session.group) else { return try served(session, body) }
+        guard session.snapshot == nil, let copy = server.openFiles.removed(inode, in: session.group) else {
+            return try served(session, body)
+        }
         do { return try body(copy) } catch { throw .failure(error) }
     }
 }

@@ -22,6 +22,8 @@ struct ServedSession {
     let mark: SequenceMark?
     /// The names on which the compound's change is conditional.
     let conditions: [NameCondition]?
+    /// The snapshot that the compound reads; nil for the live tree.
+    let snapshot: VersionID?
 
     var logged: LoggedSession { LoggedSession(node: node, session: id) }
 }
@@ -33,6 +35,8 @@ extension Compound {
         guard case .ifLocked(let inode, let owner)? = requests.last else { return nil }
         return LockFence(inode: inode, owner: LockOwner(node: node, session: session, owner: owner))
     }
+
+    var snapshot: VersionID? { if case .inSnapshot(let version)? = requests.last { version } else { nil } }
 
     var mark: SequenceMark? {
         for case .marked(let mark) in requests.suffix(2) { return mark }

@@ -7,7 +7,7 @@ import Primitives
 
 extension NodeState {
     package var recoveryReport: RecoveryReport {
-        let hosted = groups.keys.filter { withRecord(of: $0) { $0.isActive } != false }
+        let hosted = groups.keys.filter { withRecord(of: $0) { $0.isStored } != false }
         return RecoveryReport(
             node: settings.id,
             replicas: hosted.map { RecoveryReport.Replica(group: $0, position: raft.position(of: $0), lastChange: lastChange(of: $0)) })

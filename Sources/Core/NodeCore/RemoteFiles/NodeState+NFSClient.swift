@@ -55,6 +55,7 @@ extension NodeState {
             if change, !session.conditions.isEmpty { compound.requests.append(.ifNamed(session.conditions)) }
             if change, let mark = session.mark { compound.requests.append(.marked(mark)) }
             if let fence { compound.requests.append(.ifLocked(fence.inode, owner: fence.owner.owner)) }
+            if let version = session.options.version { compound.requests.append(.inSnapshot(version)) }
             let stamp = change ? node.makeStamp(session.group) : nil
             if let stamp { node.proposers.track(stamp, of: session.group, until: token) }
             if case .batch(let portion)? = requests.last { node.proposers.reserve(portion.stamps - 1, in: session.group) }
@@ -203,7 +204,9 @@ extension NodeState {
         _ operation: FileOperation, _ session: SessionContext, payload: Payload?, _ progress: inout RequestProgress,
         into effects: inout [Effect]
     ) throws(Interrupt) -> FileValue {
+        if session.options.version != nil, let granted = lockInSnapshot(operation) { return granted }
         switch operation {
+        case .versions(.snapshots(let change)): return .snapshots(try nfsSnapshots(change, session, &progress))
         case .stat(let path, let follow): return try nfsStat(path, follow: follow, session, operation, &progress)
         case .lookup(let path, let opening): return try nfsLookup(path, opening, session, operation, &progress)
         case .list(let path, let cookie, let limit): return try nfsList(path, cookie, limit, session, operation, &progress)

@@ -71,8 +71,8 @@ extension NodeState {
     /// asked.
     private func leasedTree(of id: SessionID, now: Instant, _ requests: () -> [FileRequest], for client: UInt64?) -> NamespaceTree? {
         let found = sessions.with(id) { session -> (filesystem: FilesystemID, group: GroupID)? in
-            guard session.nfs != nil, !session.isDeleted, session.options.asksOnce, session.options.attributeCache == .zero,
-                !session.options.tellsWaits
+            guard session.nfs != nil, !session.isSuspended, session.options.asksOnce, session.options.attributeCache == .zero,
+                !session.options.tellsWaits, session.options.version == nil
             else { return nil }
             return (session.filesystem, session.group)
         }

@@ -17,6 +17,8 @@ struct ClientSession {
     var active = 0
     /// Its file system is gone; every operation fails with ESTALE.
     var isDeleted = false
+    /// Its file system is deleted, but may return from the trash. New operations fail with ESTALE; the session keeps its chunks and locks.
+    var isSuspended = false
     /// A leader confirmed, when the session was opened, that this node had the newest version.
     var isConfirmed = true
     /// The client side of a network file system; nil for a volume.
@@ -68,12 +70,12 @@ extension NodeState {
         begin(.open(request, filesystem, options), deadline: deadline ?? now + .seconds(30), into: &effects)
     }
 
-    /// A file system that is unknown here may have been made a moment ago elsewhere: the catalog's
+    /// A file system that is unknown here may have been created or undeleted a moment ago elsewhere: the catalog's
     /// leader is asked once before it is called missing.
     mutating func performOpen(
         _ filesystem: FilesystemID, _ options: SessionOptions, _ progress: inout RequestProgress, into effects: inout [Effect]
     ) throws(Interrupt) -> SessionID {
-        if catalogRecord(filesystem) == nil {
+        if catalogRecord(filesystem).map({ $0.deletion != nil }) ?? true {
             let index = try patientReadIndex(.catalog, &progress, into: &effects)
             try waitApplied(.catalog, index, Step(.applied), &progress)
         }
@@ -86,6 +88,7 @@ extension NodeState {
             progress.session.endCatchUp(isConfirmed: isConfirmed)
         }
         if filesystem.kind == .nfs, let before = options.succeeds { try endPredecessor(before, filesystem, &progress) }
+        if filesystem.kind == .nfs, let version = options.version { try requireSnapshot(version, of: filesystem, &progress) }
         do throws(FileFailure) { return try makeSession(filesystem, options, isConfirmed: !progress.session.isUnconfirmed) } catch {
             throw .failure(error)
         }
@@ -190,7 +193,6 @@ extension NodeState {
         var session = ClientSession(id: id, filesystem: filesystem, group: record.group, options: options, lastUse: now)
         switch filesystem.kind {
         case .nfs:
-            guard options.version == nil else { throw refuse(.invalid, "a network file system has no versions", "omit --at") }
             guard !options.requireLocal || record.region == settings.region else {
                 throw refuse(
                     .notPermitted, "it lives in \(record.region), and this client is in \(settings.region)",
@@ -270,24 +272,29 @@ extension NodeState {
                 FileFailure(
                     .badHandle, operation: operation.name, object: "session \(id.rawValue)", cause: "it has ended", hint: "open a new one"))
         }
-        guard !session.isDeleted else {
-            throw .failure(
+        func deleted() -> Interrupt {
+            .failure(
                 FileFailure(
                     .stale, operation: operation.name, object: operation.object,
                     cause: "the \(session.filesystem.kind.noun) has been deleted",
                     hint: "open a new session if it was recreated with the same name"))
         }
+        guard !session.isDeleted else { throw deleted() }
+        // Requests that wait for others end at once. Any other request in flight finishes, because the session may be used again.
+        if session.isSuspended, operation.waitsForOthers { throw deleted() }
         if progress.session.admitOnce() {
             let time = now
             _ = sessions.update(id) {
                 $0.active += 1
                 $0.lastUse = time
             }
-            if (session.options.readOnly || session.options.version != nil) && operation.isChange {
+            if session.isSuspended, !operation.releasesClaim { throw deleted() }
+            let isReadOnly = session.options.readOnly || session.options.version != nil
+            if isReadOnly, operation.isChange {
                 throw .failure(
                     FileFailure(.readOnly, operation: operation.name, object: operation.object, cause: "the session is read-only"))
             }
-            if session.options.readOnly, session.nfs != nil, operation.locksExclusively {
+            if isReadOnly, session.nfs != nil, operation.locksExclusively {
                 throw .failure(
                     FileFailure(
                         .readOnly, operation: operation.name, object: operation.object,
@@ -342,6 +349,21 @@ extension NodeState {
 }
 
 extension FileOperation {
+    /// Whether it gives up something that would block other clients after an undelete.
+    fileprivate var releasesClaim: Bool {
+        switch self {
+        case .unlock, .resume(.release), .resume(.changeWriter(.release)): true
+        default: false
+        }
+    }
+
+    fileprivate var waitsForOthers: Bool {
+        switch self {
+        case .lock(_, _, _, wait: true), .versions(.awaitTag), .versions(.awaitVersions): true
+        default: false
+        }
+    }
+
     fileprivate var locksExclusively: Bool {
         switch self {
         case .lock(_, _, let exclusive, _), .mount(.reclaimLock(_, _, let exclusive, _)): exclusive

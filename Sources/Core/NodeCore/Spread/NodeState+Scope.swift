@@ -29,7 +29,7 @@ extension NodeState {
     /// Stops the pushes to regions that a volume has left. If it has left this one, refuses pushes and ends its sessions, which would keep
     /// its chunks.
     mutating func followScope(_ record: FilesystemRecord, into effects: inout [Effect]) {
-        let isExcluded = record.isActive && !record.policy.scope.mayHold(settings.region)
+        let isExcluded = record.isStored && !record.policy.scope.mayHold(settings.region)
         if pusher.refused.contains(record.group) != isExcluded {
             pusher.refused[record.group] = isExcluded ? true : nil
             effects.append(.chunks(.refusePushes(record.group, isExcluded)))

@@ -14,7 +14,7 @@ extension NodeState {
     /// Queues a listing for each volume whose content may be needed here, and that this round does not scan locally.
     mutating func addRemoteScans(by table: Catalog.RegionTable, into effects: inout [Effect]) {
         let (local, here) = (Set(upkeep.groups), settings.region)
-        let volumes = catalog.filesystems.values.filter { $0.isActive && $0.kind == .volume && $0.policy.scope.mayHold(here) }
+        let volumes = catalog.filesystems.values.filter { $0.isStored && $0.kind == .volume && $0.policy.scope.mayHold(here) }
         let present = Set(volumes.map(\.group))
         effects.append(.chunks(.retainCached(volumes.map(\.group))))
         for group in upkeep.remote.unreplicated.keys {
@@ -42,7 +42,7 @@ extension NodeState {
 
     /// Stores what the read cache has of volumes whose replicated regions have lost all their nodes: it may be the last copy.
     mutating func keepLastCopies(into effects: inout [Effect]) {
-        let cached = catalog.filesystems.values.filter { $0.isActive && $0.policy.scope.onDemand.contains(settings.region) }
+        let cached = catalog.filesystems.values.filter { $0.isStored && $0.policy.scope.onDemand.contains(settings.region) }
         guard !cached.isEmpty else { return }
         let nodes = tableForUpkeep().nodes
         let stranded = cached.filter { record in !nodes.contains { $0.isAlive && record.policy.scope.stores($0.region) } }

@@ -26,6 +26,7 @@ extension NodeState {
             guard found.health.state != .redundant || !found.health.gaps.isEmpty, groups.with(group, { $0.isLeader }) == true else {
                 return nil
             }
+            guard withRecord(of: group, { $0.isActive }) != false else { return nil }
             // An outdated report of missing content stays until the next survey, unless a node has returned.
             let isValid = found.outlook.absent.allSatisfy(absent.contains)
             return isValid ? found.health : nil

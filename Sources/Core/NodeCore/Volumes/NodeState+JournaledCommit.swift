@@ -8,7 +8,7 @@ import Primitives
 // tell what was published from what was staged afterwards.
 
 extension NodeState {
-    func isLeaving(_ group: GroupID) -> Bool { withRecord(of: group) { $0.isActive && !$0.plan.contains(settings.id) } == true }
+    func isLeaving(_ group: GroupID) -> Bool { withRecord(of: group) { $0.isStored && !$0.plan.contains(settings.id) } == true }
 
     /// Call before a session changes anything.
     mutating func sealJournalIfLeaving(_ session: SessionContext) {

@@ -12,6 +12,7 @@ extension NodeState {
     ) throws(Interrupt) -> FileValue {
         let operation = FileOperation.versions(request)
         switch request {
+        case .snapshots: throw refusal(.wrongKind, operation, "a volume has versions and tags instead of snapshots")
         case .tags(let mayBeStale):
             if !mayBeStale { try followLeader(session.group, &progress, into: &effects) }
             return .tags(try latest(session, operation).tags.all)

@@ -67,6 +67,7 @@ final class RequestAudit: Sendable {
             switch action {
             case .createFilesystem(let new): AuditEvent.name(new.kind, new.environment, new.name ?? "")
             case .renameFilesystem(_, let name): name
+            case .undeleteFilesystem(_, let name): name
             case .createEnvironment(let name): "environment \(AuditEvent.text(name))"
             case .createToken(_, _, let name, _): "token \(name)"
             case .createApp(_, _, let name, _, _, _, _): "app \(name)"

@@ -1,10 +1,11 @@
 internal import APISchema
+internal import Catalog
 internal import FileAPI
 internal import HTTPTypes
 internal import HummingbirdCore
 internal import NodeAPI
 
-/// Garbage collection on request. Both routes answer from memory.
+/// Garbage collection on request.
 extension APIRoutes {
     var collection: [APIRoute] {
         let service = service
@@ -17,9 +18,13 @@ extension APIRoutes {
         return [
             APIRoute(
                 method: .post, path: "/v1/gc", name: "startCollection",
-                about: "Starts garbage collection and compaction on this node and returns at once. Poll GET /v1/gc for the result.",
-                access: .admin, givesSchema: "Collection"
-            ) { _ in try report(starting: true) },
+                about: "Empties the trash, then starts garbage collection and compaction on this node. Poll GET /v1/gc for the result.",
+                access: .admin, query: [.init(name: "keep_trash", type: "boolean", about: "do not empty the trash")],
+                givesSchema: "Collection"
+            ) { request in
+                if try !request.flag("keep_trash") { try await emptyTrash(of: await service.catalog(), request) }
+                return try report(starting: true)
+            },
             APIRoute(
                 method: .get, path: "/v1/gc", name: "getCollection",
                 about: "The progress or result of this node's last requested garbage collection.", access: .admin,

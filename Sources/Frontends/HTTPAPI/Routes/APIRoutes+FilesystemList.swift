@@ -26,9 +26,7 @@ extension APIRoutes {
     }
 
     private func listFilesystems(_ request: APIRequest) async throws -> Response {
-        let word = try request.argument("kind") ?? ""
-        let kind = FilesystemKind.allCases.first { $0.word == word }
-        guard kind != nil || word.isEmpty else { throw JSON.invalid("kind", "must be nfs or volume") }
+        let kind = try request.filesystemKind()
         let environment = try request.argument("environment").map(Self.environment)
         let isFresh = try request.flag("fresh")
         if let name = try request.argument("name") {
@@ -58,12 +56,22 @@ extension APIRoutes {
         return (WallTime(nanoseconds: created), GroupID(group))
     }
 
-    private static func page(_ records: [FilesystemRecord], next: String?) -> Response {
+    static func page(_ records: [FilesystemRecord], next: String?) -> Response {
         .json { writer in
             writer.object {
                 $0.field("filesystems", records.map { FilesystemReport($0) })
                 $0.field("next_cursor", next)
             }
         }
+    }
+}
+
+extension APIRequest {
+    /// The query's filter by kind.
+    func filesystemKind() throws(FileFailure) -> FilesystemKind? {
+        let word = try argument("kind") ?? ""
+        let kind = FilesystemKind.allCases.first { $0.word == word }
+        guard kind != nil || word.isEmpty else { throw JSON.invalid("kind", "must be nfs or volume") }
+        return kind
     }
 }

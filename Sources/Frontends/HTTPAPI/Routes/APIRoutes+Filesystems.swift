@@ -18,7 +18,7 @@ extension APIRoutes {
 
     var filesystems: [APIRoute] {
         lifecycleRoutes + retentionRoutes + versionRoutes + quotaRoutes + regionRoutes + contentRoutes + [warmRoute]
-            + FollowerRoutes(self).all
+            + FollowerRoutes(self).all + trashRoutes + snapshotRoutes
     }
 
     private var lifecycleRoutes: [APIRoute] {
@@ -31,7 +31,7 @@ extension APIRoutes {
             APIRoute(
                 method: .post, path: "/v1/filesystems/{id}/clones", name: "cloneFilesystem",
                 about:
-                    "Clones this file system, or a past version of a volume, into a new file system of either kind. Data is copied only where the clone's placement requires it.",
+                    "Clones this file system, or a version or snapshot of it, into a new file system of either kind. Data is copied only where the clone's placement requires it.",
                 takes: .json, takesSchema: "CloneRequest", givesSchema: "Filesystem", status: 201
             ) { try await cloneFilesystem($0) },
             filesystemList,
@@ -52,12 +52,16 @@ extension APIRoutes {
             ) { try await changeFilesystem($0) },
             APIRoute(
                 method: .delete, path: "/v1/filesystems/{id}", name: "deleteFilesystem",
-                about: "Deletes a file system and its data. The name is reusable immediately; its sessions fail with stale.", gives: .none,
-                status: 204
+                about: "Moves a file system to the trash. The name is reusable immediately; its sessions fail with stale.",
+                query: [.init(name: "permanent", type: "boolean", about: "skip the trash; needs an admin token")], gives: .none, status: 204
             ) { request in
                 let record = try await record(request, write: true)
                 try Self.require(record.environment, write: true, request)
-                _ = try await releaseName(.deleteFilesystem(.id(record.id), allowMissing: false), request)
+                let isPermanent = try request.flag("permanent")
+                guard !isPermanent || request.principal.isAdmin else { throw Principal.denied("delete permanently", record.id.description) }
+                if isPermanent { RequestAudit.current?.note(detail: "permanent") }
+                _ = try await releaseName(
+                    isPermanent ? .deleteFilesystem(.id(record.id), allowMissing: false) : .trashFilesystem(record.id), request)
                 return Response(status: .noContent)
             },
         ]
@@ -108,7 +112,6 @@ extension APIRoutes {
         let json = try await request.json(knownFields: Self.creationFields)
         let source = try await record(request, write: false)
         let version = try await resolve(try json.versionReference("version"), in: source.id, request)
-        guard version == nil || source.kind == .volume else { throw JSON.invalid("version", "a network file system has no versions") }
         var kind = source.kind
         if json["kind"] != nil {
             guard let named = FilesystemKind.allCases.first(where: { $0.word == json["kind"]?.text }) else {
@@ -258,6 +261,7 @@ extension FilesystemReport {
             created: record.created, createdBy: record.createdBy, owner: record.owner, group: record.group,
             voters: record.plan.voters.map(\.node), learners: record.plan.learners.map(\.node))
         version = record.options.version
+        trashed = record.deletion.map { Trashed(at: $0.at, by: $0.by, expires: $0.expires) }
         settings = CreationSettings(
             replicasPerRegion: record.policy.replicasPerRegion, voterRegions: record.policy.voterRegions,
             copiesPerRegion: record.policy.copiesPerRegion, backgroundCommitSeconds: record.options.backgroundCommitSeconds)

@@ -6,7 +6,7 @@ internal import NodeAPI
 internal import Primitives
 
 extension APIRoutes {
-    /// Executes a rename or deletion, then waits up to two seconds for the other live nodes to apply it.
+    /// Executes a change such as a rename or deletion, then waits up to two seconds for the other live nodes to apply it.
     ///
     /// A node resolves a name that it knows from its own copy of the catalog. So this rare change crosses regions, and lookups need not.
     func releaseName(_ action: CatalogAction, _ request: APIRequest) async throws(FileFailure) -> CatalogOutcome {

@@ -71,13 +71,17 @@ extension APIRoutes {
         try VolumeVersions(of: try await record(request, write: write).id, on: service, until: request.deadline)
     }
 
-    /// The number of a version that a request names. The caller has checked the right to read `volume`.
+    /// The number of a version or snapshot that a request names. The caller has checked the right to read `volume`.
     func resolve(_ reference: VersionReference?, in volume: FilesystemID, _ request: APIRequest) async throws -> VersionID? {
         switch reference {
-        case nil: nil
-        case .number(let version)?: version
+        case nil: return nil
+        case .number(let version)?: return version
+        case .tag(let name)? where volume.kind == .nfs:
+            let all = try await snapshots(of: volume, request)
+            guard let snapshot = all.first(where: { $0.name == name }) else { throw FileFailure.unknownSnapshot(name) }
+            return snapshot.version
         case .tag(let name)?:
-            try await VolumeVersions(of: volume, on: service, until: request.deadline).tag(name, mayBeStale: false).version
+            return try await VolumeVersions(of: volume, on: service, until: request.deadline).tag(name, mayBeStale: false).version
         }
     }
 
@@ -113,7 +117,7 @@ extension APIRoutes {
 }
 
 extension APIRequest {
-    fileprivate func tagAuthor() throws(FileFailure) -> TagAuthor {
+    func tagAuthor() throws(FileFailure) -> TagAuthor {
         var token = principal.label
         if case .token(let record) = principal, !record.about.isEmpty { token += " (\(record.about))" }
         return TagAuthor(token: token, client: try argument("client") ?? "")

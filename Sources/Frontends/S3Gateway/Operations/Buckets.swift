@@ -146,7 +146,7 @@ struct Buckets: Sendable {
         }
         guard isEmpty else { throw S3Error(.bucketNotEmpty, "The bucket has objects, or special files or names that S3 does not list.") }
         try await audit.change("deleteBucket", of: AuditEvent.name(of: bucket), by: token) {
-            try await change(.deleteFilesystem(.id(bucket.id), allowMissing: true))
+            try await change(.trashFilesystem(bucket.id))
         }
         return Reply(status: 204)
     }

@@ -97,6 +97,7 @@ extension NodeConfig {
         try range("limits.replica_grace_s", limits.replicaGraceSeconds, 5...86_400)
         guard node.id > 0 else { throw fail("node.id", "must be the node id in the node's certificate (1 or higher)") }
         try range("limits.scrub_bytes_per_s", limits.scrubBytesPerSecond, 64 << 10...10 << 30)
+        if let seconds = limits.trashSeconds { try range("limits.trash_s", seconds, 0...31_536_000) }
         try range("limits.upkeep_interval_s", limits.upkeepIntervalSeconds, 1...86_400)
         try range("limits.garbage_grace_s", limits.garbageGraceSeconds, 1...2_592_000)
         try range("limits.repair_bytes_per_s", limits.repairBytesPerSecond, 64 << 10...10 << 30)

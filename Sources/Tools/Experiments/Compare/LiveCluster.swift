@@ -146,7 +146,7 @@ package final class LiveCluster: WorkloadClient {
     }
 
     func deleteFilesystem(_ filesystem: FilesystemID) async throws {
-        try await places[0].client.delete(filesystem)
+        try await places[0].client.discard(filesystem)
     }
 
     func server(in region: RegionID) throws(FileFailure) -> any SessionServer { MeasuredServer(client: try client(region)) }

@@ -38,6 +38,59 @@ package enum GarbageCollection {
         }
     }
 
+    /// Says what it destroyed, or warns if it cannot. The collection goes ahead either way.
+    package static func emptyTrash(of nodes: ClusterNodes) async -> [FilesystemReport] {
+        let live = await nodes.ask(within: .seconds(5)) { try await $0.status().node }.map(\.node)
+        let answers = await nodes.ask(Array(live.prefix(1)), within: .seconds(20)) { client -> Result<[FilesystemReport], FileFailure> in
+            do throws(FileFailure) { return .success(try await client.emptyTrash()) } catch { return .failure(error) }
+        }
+        switch answers.first?.answer {
+        case .success(let destroyed)?:
+            let names = destroyed.prefix(20).map { "\($0.id.kind.noun) '\($0.environment)/\($0.label)'" }.joined(separator: ", ")
+            let more = destroyed.count > 20 ? " and \(destroyed.count - 20) more" : ""
+            if !destroyed.isEmpty { Terminal.error(Terminal.escaped("Emptied the trash: \(names)\(more) can no longer be undeleted.")) }
+            return destroyed
+        // An older node has no trash, and the collection itself reports a refused token.
+        case .failure(let failure)? where failure.code == .notSupported || failure.isAboutToken: break
+        case .failure(let failure)?: Terminal.error(Terminal.escaped("warning: the trash may not have been emptied: \(failure.cause)"))
+        case nil: if !live.isEmpty { Terminal.error("warning: the trash may not have been emptied: the node did not answer") }
+        }
+        return []
+    }
+
+    package static func show(_ rows: [Row], destroyed: [FilesystemReport], json: Bool) {
+        let freed: UInt64 = rows.reduce(0) { $0 + $1.report.freedBytes }
+        let protected: UInt64 = rows.reduce(0) { $0 + $1.report.protectedBytes }
+        guard !json else {
+            return Show.json { writer in
+                writer.object { writer in
+                    writer.field("freed_bytes", freed)
+                    writer.field("protected_bytes", protected)
+                    writer.field("nodes", rows)
+                    writer.field("emptied_trash", destroyed)
+                }
+            }
+        }
+        var table = Table("Node", "Region", "State", ">Freed", ">Protected")
+        for row in rows {
+            table.add(
+                row.node.name, row.node.region, row.report.state, Show.bytes(row.report.freedBytes), Show.bytes(row.report.protectedBytes))
+        }
+        table.add("total", "-", "-", Show.bytes(freed), Show.bytes(protected))
+        table.show()
+        for row in rows {
+            for warning in row.report.warnings { Terminal.error(Terminal.escaped("warning: \(row.node.name): \(warning)")) }
+        }
+        guard protected > 0 else { return }
+        if let seconds = rows.compactMap({ $0.report.protectedSeconds }).max() {
+            let wait = seconds < 120 ? "\(seconds) s" : "\((seconds + 59) / 60) min"
+            Terminal.error("\(Show.bytes(protected)) of recently written data is protected by the grace period for up to \(wait) more.")
+            Terminal.error("To free it sooner, run `atoll gc` again when the warnings above no longer apply.")
+        } else {
+            Terminal.error("\(Show.bytes(protected)) was kept: an open session, a write in flight or a leaderless file system may need it.")
+        }
+    }
+
     /// Starts the collection on one node and follows it. Throws only if the node does not know the token.
     private static func collect(_ base: APIClient, until end: ContinuousClock.Instant, _ progress: CollectionProgress) async throws
         -> CollectionReport

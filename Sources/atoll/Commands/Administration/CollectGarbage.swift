@@ -1,4 +1,3 @@
-import APISchema
 import ArgumentParser
 import Console
 import LocalCluster
@@ -8,8 +7,8 @@ struct CollectGarbage: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "gc", abstract: "Free the disk space of deleted data on every node now.",
         discussion: """
-            Safe while clients write. A volume's history keeps deleted files: run `atoll volume prune` first. \
-            If a node is unreachable, recently written data stays until its grace period ends.
+            It empties the trash first. Safe while clients write. A volume's history keeps deleted files: \
+            run `atoll volume prune` first. If a node is unreachable, recently written data stays until its grace period ends.
 
             Examples:
               atoll volume prune models --keep 10
@@ -18,6 +17,7 @@ struct CollectGarbage: AsyncParsableCommand {
     @OptionGroup var cluster: EndpointOptions
     @Option(help: ArgumentHelp("How long to wait for the nodes. They continue afterwards.", valueName: "seconds"))
     var timeout = 3_600
+    @Flag(help: "Keep the deleted file systems that can still be undeleted.") var keepTrash = false
     @OptionGroup var output: OutputOptions
 
     func validate() throws {
@@ -26,44 +26,13 @@ struct CollectGarbage: AsyncParsableCommand {
 
     func run() async throws {
         let nodes = try await ClusterNodes.find(cluster, "gc")
+        let destroyed = keepTrash ? [] : await GarbageCollection.emptyTrash(of: nodes)
         let rows = try await GarbageCollection.run(on: nodes, timeoutSeconds: timeout)
-        show(rows)
+        GarbageCollection.show(rows, destroyed: destroyed, json: output.json)
         let unfinished = rows.filter { $0.report.state != "done" }
         guard let first = unfinished.first else { return }
         throw CommandFailure(
             "gc", first.node.name, first.report.failure ?? "the collection did not finish",
             hint: "\(unfinished.count) of \(rows.count) nodes did not finish; see `atoll status`, then run `atoll gc` again")
-    }
-
-    private func show(_ rows: [GarbageCollection.Row]) {
-        let freed: UInt64 = rows.reduce(0) { $0 + $1.report.freedBytes }
-        let protected: UInt64 = rows.reduce(0) { $0 + $1.report.protectedBytes }
-        guard !output.json else {
-            return Show.json { writer in
-                writer.object { writer in
-                    writer.field("freed_bytes", freed)
-                    writer.field("protected_bytes", protected)
-                    writer.field("nodes", rows)
-                }
-            }
-        }
-        var table = Table("Node", "Region", "State", ">Freed", ">Protected")
-        for row in rows {
-            table.add(
-                row.node.name, row.node.region, row.report.state, Show.bytes(row.report.freedBytes), Show.bytes(row.report.protectedBytes))
-        }
-        table.add("total", "-", "-", Show.bytes(freed), Show.bytes(protected))
-        table.show()
-        for row in rows {
-            for warning in row.report.warnings { Terminal.error(Terminal.escaped("warning: \(row.node.name): \(warning)")) }
-        }
-        guard protected > 0 else { return }
-        if let seconds = rows.compactMap({ $0.report.protectedSeconds }).max() {
-            let wait = seconds < 120 ? "\(seconds) s" : "\((seconds + 59) / 60) min"
-            Terminal.error("\(Show.bytes(protected)) of recently written data is protected by the grace period for up to \(wait) more.")
-            Terminal.error("To free it sooner, run `atoll gc` again when the warnings above no longer apply.")
-        } else {
-            Terminal.error("\(Show.bytes(protected)) was kept: an open session, a write in flight or a leaderless file system may need it.")
-        }
     }
 }

@@ -32,7 +32,7 @@ struct MountVerb: AsyncParsableCommand {
     var region: String?
     @Flag(help: "Mount read-only.")
     var readOnly = false
-    @Option(help: ArgumentHelp("For volumes: mount this version or tag, read-only.", valueName: "version"))
+    @Option(help: ArgumentHelp("Mount this version, tag or snapshot, read-only.", valueName: "version"))
     var at: String?
     @Option(
         help: ArgumentHelp(
@@ -86,8 +86,8 @@ struct MountVerb: AsyncParsableCommand {
         if let clientName, !(1...400).contains(clientName.utf8.count) { throw ValidationError("--client-name takes 1 to 400 bytes") }
         guard group != .max else { throw ValidationError("--group takes 0 to 4294967294") }
         let (kind, _, at, follow) = try parts()
-        guard kind == .volume || (at == nil && commitEvery == nil && !locks.localLocks) else {
-            throw ValidationError("--at, --commit-every and --local-locks are for volumes")
+        guard kind == .volume || (commitEvery == nil && !locks.localLocks) else {
+            throw ValidationError("--commit-every and --local-locks are for volumes")
         }
         if let follow {
             guard kind == .volume, at == nil else { throw ValidationError("--follow is for volumes, and cannot be combined with --at") }

@@ -6,16 +6,12 @@ import Primitives
 
 /// The transforms of arguments that name a file system of either kind.
 extension FilesystemName {
-    static func versioned(_ text: String) throws -> FilesystemName {
-        let parsed = FilesystemName(text)
-        guard parsed.kind != .nfs || parsed.version == nil else { throw ValidationError("a network file system has no versions") }
-        return parsed
-    }
+    static func versioned(_ text: String) throws -> FilesystemName { FilesystemName(text) }
 
     static func unversioned(_ text: String) throws -> FilesystemName {
         let parsed = try versioned(text)
         guard let version = parsed.version else { return parsed }
-        throw ValidationError("this command cannot act on one version; omit @\(version)")
+        throw ValidationError("this command cannot act on one version or snapshot; omit @\(version)")
     }
 
     fileprivate func expecting(_ expected: FilesystemKind) throws -> FilesystemName {
@@ -28,14 +24,17 @@ extension FilesystemCommandGroup {
     static var nameHelp: ArgumentHelp { "\(kind == .nfs ? "Network file system" : "Volume"), as NAME or \(kind.word)/NAME." }
 
     static func name(_ text: String) throws -> String { try FilesystemName.unversioned(text).expecting(kind).name }
+
+    static var versionedHelp: ArgumentHelp {
+        kind == .nfs ? "Network file system, as NAME or nfs/NAME[@SNAPSHOT]." : "Volume, as NAME or volume/NAME[@VERSION]."
+    }
+
+    static func versioned(_ text: String) throws -> FilesystemName { try FilesystemName(text).expecting(kind) }
 }
 
 extension Volume {
-    static var versionedHelp: ArgumentHelp { "Volume, as NAME or volume/NAME[@VERSION]." }
     static var mountHelp: ArgumentHelp { "Volume, as NAME or volume/NAME, or its mount point (must contain a /)." }
     static var versionedMountHelp: ArgumentHelp { "Volume, as NAME or volume/NAME[@VERSION], or its mount point (must contain a /)." }
-
-    static func versioned(_ text: String) throws -> FilesystemName { try FilesystemName.versioned(text).expecting(kind) }
 
     /// The result contains a slash only if it is a mount point.
     static func nameOrMount(_ text: String) throws -> String { isPath(text) ? text : try name(text) }

@@ -24,14 +24,15 @@ struct VolumeClone: AsyncParsableCommand {
 
 struct NFSClone: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "clone", abstract: "Clone a network file system without copying data.")
-    @Argument(help: NFS.nameHelp, transform: NFS.name) var source: String
+        commandName: "clone", abstract: "Clone a network file system, or a snapshot of it, without copying data.")
+    @Argument(help: NFS.versionedHelp, transform: NFS.versioned) var source: FilesystemName
     @Argument(help: "The clone, as NAME or KIND/NAME.", transform: FilesystemName.unversioned) var name: FilesystemName
     @OptionGroup var clone: CloneArguments
     @OptionGroup var target: TargetOptions
     @OptionGroup var output: OutputOptions
     func run() async throws {
-        try await clone.run(target.subcommand(.nfs, "clone"), source, name, version: nil, json: output.json)
+        let version = try source.reference(or: nil, "nfs clone")
+        try await clone.run(target.subcommand(.nfs, "clone"), source.name, name, version: version, json: output.json)
     }
 }
 

@@ -21,9 +21,13 @@ struct FilesystemListCommand<Group: FilesystemCommandGroup>: AsyncParsableComman
             commandName: "list", abstract: Group.kind == .nfs ? "List network file systems and their primary regions." : "List volumes.")
     }
     @Flag(help: "Include all environments.") var allEnvironments = false
+    @Flag(help: "List the deleted ones that can still be undeleted.") var deleted = false
     @OptionGroup var target: TargetOptions
     @OptionGroup var output: OutputOptions
-    func run() async throws { try await target.subcommand(Group.kind, "list").list(allEnvironments: allEnvironments, json: output.json) }
+    func run() async throws {
+        let verb = target.subcommand(Group.kind, "list")
+        try await (deleted ? verb.listDeleted : verb.list)(allEnvironments, output.json)
+    }
 }
 
 struct FilesystemRenameCommand<Group: FilesystemCommandGroup>: AsyncParsableCommand {
@@ -37,12 +41,26 @@ struct FilesystemRenameCommand<Group: FilesystemCommandGroup>: AsyncParsableComm
 
 struct FilesystemDeleteCommand<Group: FilesystemCommandGroup>: AsyncParsableCommand {
     static var configuration: CommandConfiguration {
-        CommandConfiguration(commandName: "delete", abstract: "Delete a \(Group.kind.noun) and all its data.")
+        CommandConfiguration(commandName: "delete", abstract: "Delete a \(Group.kind.noun). It stays in the trash for a day by default.")
     }
     @Argument(help: Group.nameHelp, transform: Group.name) var name: String
     @Flag(help: Group.kind == .nfs ? "Succeed if the file system does not exist." : "Succeed if the volume does not exist.")
     var allowMissing = false
+    @Flag(help: "Skip the trash; with an id, also destroy one that is in it. Needs an admin token.") var permanent = false
     @OptionGroup var confirm: ConfirmOptions
     @OptionGroup var target: TargetOptions
-    func run() async throws { try await target.subcommand(Group.kind, "delete").delete(name, allowMissing: allowMissing, yes: confirm.yes) }
+    func run() async throws {
+        try await target.subcommand(Group.kind, "delete").delete(name, allowMissing: allowMissing, permanently: permanent, yes: confirm.yes)
+    }
+}
+
+struct FilesystemUndeleteCommand<Group: FilesystemCommandGroup>: AsyncParsableCommand {
+    static var configuration: CommandConfiguration {
+        CommandConfiguration(commandName: "undelete", abstract: "Restore a deleted \(Group.kind.noun) from the trash.")
+    }
+    @Argument(help: "Its name or id, as `list --deleted` shows them.", transform: Group.name) var name: String
+    @Option(name: .customLong("as"), help: "Restore it under this name.", transform: Group.name) var newName: String?
+    @OptionGroup var target: TargetOptions
+    @OptionGroup var output: OutputOptions
+    func run() async throws { try await target.subcommand(Group.kind, "undelete").undelete(name, as: newName, json: output.json) }
 }

@@ -19,7 +19,8 @@ struct NFS: FilesystemCommandGroup {
             """,
         subcommands: [
             NFSCreate.self, NFSList.self, NFSLs.self, NFSPut.self, NFSGet.self, NFSRm.self, NFSCp.self, NFSRename.self, NFSDelete.self,
-            NFSClone.self, NFSConfigure.self, NFSClients.self, NFSLocks.self, NFSDelegations.self,
+            FilesystemUndeleteCommand<NFS>.self, NFSSnapshot.self, NFSClone.self, NFSConfigure.self, NFSClients.self, NFSLocks.self,
+            NFSDelegations.self,
         ])
 }
 
@@ -56,13 +57,15 @@ struct NFSLs: AsyncParsableCommand {
             Example:
               atoll nfs ls share /docs
             """)
-    @Argument(help: NFS.nameHelp, transform: NFS.name) var name: String
+    @Argument(help: NFS.versionedHelp, transform: NFS.versioned) var name: FilesystemName
     @Argument(help: "Directory to list.") var path = "/"
+    @Option(help: "Read from this snapshot.") var at: String?
     @OptionGroup var distance: DistanceOptions
     @OptionGroup var target: TargetOptions
     @OptionGroup var output: OutputOptions
     func run() async throws {
-        try await target.subcommand(.nfs, "ls", distance).list(name, path, version: nil, json: output.json)
+        try await target.subcommand(.nfs, "ls", distance).list(
+            name.name, path, version: name.reference(or: at, "nfs ls"), json: output.json)
     }
 }
 
@@ -100,16 +103,18 @@ struct NFSGet: AsyncParsableCommand {
               atoll nfs get share /notes.txt ./copy.txt
               atoll nfs get share '/docs/*.md' ./out/
             """)
-    @Argument(help: NFS.nameHelp, transform: NFS.name) var name: String
+    @Argument(help: NFS.versionedHelp, transform: NFS.versioned) var name: FilesystemName
     @Argument(help: "Remote path, or a glob with * and **. An exact name match takes precedence.") var remote: String
     @Argument(help: "Local file or directory, or - for standard output (default: the current directory).") var local: String?
     @Flag(name: [.customShort("f"), .long], help: "Replace existing local files.") var force = false
+    @Option(help: "Read from this snapshot.") var at: String?
     @OptionGroup var mirror: MirrorOptions
     @OptionGroup var distance: DistanceOptions
     @OptionGroup var target: TargetOptions
     func run() async throws {
         let verb = target.subcommand(.nfs, "get", distance)
-        try await GetVerb(verb, remote: remote, local: local, mirror.transfer(force: force)).run(from: name)
+        let version = try name.reference(or: at, verb.operation)
+        try await GetVerb(verb, remote: remote, local: local, mirror.transfer(force: force)).run(from: name.name, version: version)
     }
 }
 

@@ -19,8 +19,8 @@ struct Volume: FilesystemCommandGroup {
             """,
         subcommands: [
             VolumeCreate.self, VolumeList.self, VolumeLs.self, VolumePut.self, VolumeGet.self, VolumeRm.self, VolumeCp.self,
-            VolumeRename.self,
-            VolumeDelete.self, VolumeCommit.self, VolumeReload.self, VolumeHistory.self, VolumeDiff.self, VolumeRollback.self,
+            VolumeRename.self, VolumeDelete.self, FilesystemUndeleteCommand<Volume>.self,
+            VolumeCommit.self, VolumeReload.self, VolumeHistory.self, VolumeDiff.self, VolumeRollback.self,
             VolumeConflicts.self, VolumeStatus.self, VolumeClone.self, VolumeConfigure.self, VolumePrune.self,
             VolumeTag.self, VolumeTags.self, VolumeWatch.self, VolumeRegions.self, VolumeWarm.self, VolumeImport.self,
         ])

@@ -1,0 +1,86 @@
+package import Primitives
+
+// The snapshots of a network file system. Each is a tagged version, so it shares pages and chunks with the live tree, and collection,
+// repair and Raft's snapshots cover it as they do a volume's history.
+//
+// A snapshot's version is drawn from the change counter. No number is therefore used twice, even after a recovery, and the tree is
+// unchanged for as long as the counter equals the version.
+
+extension NamespaceState {
+    /// Oldest first.
+    package var snapshots: [FileSnapshot] {
+        tags.all.sorted { $0.version < $1.version }.compactMap { tag in
+            history[tag.version].map {
+                FileSnapshot(
+                    name: tag.name, version: $0.id, created: $0.time, createdBy: $0.info.author, files: $0.filesChanged,
+                    bytes: $0.bytesAdded)
+            }
+        }
+    }
+
+    /// Nil unless a snapshot has this version.
+    package func snapshotTree(_ version: VersionID) -> NamespaceTree? {
+        tags.all.contains { $0.version == version } ? history[version]?.tree : nil
+    }
+
+    /// An idle file system gets no scheduled snapshots. They would only displace those from before a mistake.
+    package func isSnapshotDue(_ plan: SnapshotPlan, at time: WallTime) -> Bool {
+        let newest = tags.all.lazy.filter { $0.name.hasPrefix(FileSnapshot.scheduledPrefix) }.map(\.version).max()
+        guard let last = newest.flatMap({ history[$0] }) else { return true }
+        // A snapshot from far in the future, taken under a wrong clock, must not suspend the schedule.
+        let isCurrent = (0...1).contains(plan.period(of: last.time) - plan.period(of: time))
+        return !isCurrent && lastChange != last.id.rawValue
+    }
+
+    mutating func changeSnapshots(_ change: SnapshotChange, at time: WallTime) throws(NamespaceError) {
+        switch change {
+        case .take(let name, let author):
+            guard !name.hasPrefix(FileSnapshot.scheduledPrefix) else {
+                throw NamespaceError(
+                    .invalid, object: "'\(name)'", cause: "names that begin with \(FileSnapshot.scheduledPrefix) belong to the schedule")
+            }
+            guard tags[name] == nil else {
+                throw NamespaceError(.exists, object: "'\(name)'", cause: "a snapshot has this name", hint: "choose another name")
+            }
+            guard snapshots.count(where: { !$0.isScheduled }) < FileSnapshot.limit else {
+                throw NamespaceError(
+                    .quotaExceeded, object: "'\(name)'", cause: "\(FileSnapshot.limit) snapshots were taken by hand", hint: "delete one")
+            }
+            takeSnapshot(name, by: author.token, at: time)
+        case .scheduled(let plan):
+            let name = FileSnapshot.name(FileSnapshot.scheduledPrefix, at: time)
+            guard isSnapshotDue(plan, at: time), tags[name] == nil else { return }
+            takeSnapshot(name, by: "schedule", at: time)
+            for old in snapshots.filter(\.isScheduled).dropLast(max(1, Int(plan.keep))) { tags.set(old.name, to: nil) }
+        case .delete(let name):
+            guard tags[name] != nil else {
+                throw NamespaceError(
+                    .noEntry, object: "'\(name)'", cause: "there is no such snapshot", hint: "see `atoll nfs snapshot list`")
+            }
+            tags.set(name, to: nil)
+        }
+        dropUntaggedVersions(at: time)
+    }
+
+    private mutating func takeSnapshot(_ name: String, by author: String, at time: WallTime) {
+        lastChange = max(lastChange, version.rawValue) + 1
+        let id = VersionID(lastChange)
+        history.append(
+            VersionRecord(
+                id: id, time: time, info: CommitInfo(author: author), digest: tree.digest, filesChanged: tree.statistics.files,
+                bytesAdded: tree.statistics.allocated, tree: tree))
+        tags.set(name, to: id)
+    }
+
+    /// The history cannot be empty, and version 0 would mark a clone as unfinished. So an empty tree replaces the last snapshot.
+    private mutating func dropUntaggedVersions(at time: WallTime) {
+        let (tagged, latest) = (Set(tags.all.map(\.version)), version)
+        var kept = VersionHistory()
+        for record in history.versions where tagged.contains(record.id) { kept.append(record) }
+        if tagged.isEmpty {
+            let empty = NamespaceState(settings: settings, time: time).tree
+            kept.append(VersionRecord(id: latest, time: time, info: CommitInfo(), digest: empty.digest, tree: empty))
+        }
+        history = kept
+    }
+}
