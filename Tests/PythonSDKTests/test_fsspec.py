@@ -412,7 +412,7 @@ def test_a_past_version_is_read_only(fs, handles, volume_root):
         past.open(f"{volume_root}/file", "wb")
     with pytest.raises(PermissionError):
         past.rm(f"{volume_root}/file")
-    with pytest.raises(OSError, match="has no versions"):
+    with pytest.raises(FileNotFoundError, match="no such snapshot"):
         past.ls("fsspec-nfs")
 
 

@@ -27,7 +27,7 @@ class Handle:
     _binding: Binding
     _options = _mounts.MountOptions()
     _refuses_writes = False
-    # Set by `at`: the version that the tag named at first use, by volume id. An app's run can bind a handle to another volume.
+    # Set by `at`: the version that the tag or snapshot named at first use, by id. An app's run can bind a handle to another file system.
     _pins: dict[str, int]
 
     def __init__(self) -> None:
@@ -171,6 +171,11 @@ class Handle:
     def _with(self, options: _mounts.MountOptions) -> Self:
         handle = copy.copy(self)
         handle._options = options
+        return handle
+
+    def _at(self, version: int | str) -> Self:
+        handle = self._with(dataclasses.replace(self._options, version=version))
+        handle._pins = {}
         return handle
 
     def _record(self, client: Client | None = None) -> catalog.Record:

@@ -27,7 +27,7 @@ UNMOUNT_TIMEOUT_S = 90
 class MountOptions:
     read_only: bool = False
     sub_path: str = "/"
-    # A tag, until `Handle._pinned_options` replaces it with a number.
+    # A tag or a snapshot's name, until `Handle._pinned_options` replaces it with a number.
     version: int | str | None = None
     # True follows the newest version, and a string a tag.
     follow: bool | str = False

@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from typing import TypeAlias
 
 from .exception import InvalidError
-from .records import Receipt, Version
+from .records import Receipt, Snapshot, Version
 
 PathLike: TypeAlias = str | os.PathLike[str]
 # A string is a tag.
@@ -53,9 +53,11 @@ def is_tag(text: object) -> bool:
     return isinstance(text, str) and _TAG.fullmatch(text) is not None
 
 
-def check_tag(name: str) -> str:
+def check_tag(name: str, what: str = "tag") -> str:
+    """The names of snapshots follow the same rule."""
     if not is_tag(name):
-        raise InvalidError(f"invalid tag {name!r:.100}: {_PLAIN_RULE}, starting with a letter or digit, and not a version such as 3 or v3")
+        rule = f"{_PLAIN_RULE}, starting with a letter or digit, and not a version such as 3 or v3"
+        raise InvalidError(f"invalid {what} {name!r:.100}: {rule}")
     return name
 
 
@@ -68,6 +70,12 @@ def version_number(version: object, expected: str = "a version number") -> int:
 
 def version_or_tag(version: VersionLike) -> int | str:
     return version if isinstance(version, str) and is_tag(version) else version_number(version, "an integer, a tag")
+
+
+def snapshot_version_or_name(snapshot: str | int | Snapshot) -> int | str:
+    if isinstance(snapshot, str):
+        return check_tag(snapshot, "snapshot name")
+    return snapshot.version if isinstance(snapshot, Snapshot) else check_number(snapshot, "snapshot version", 1, 2**63 - 1)
 
 
 def region_fields(replicate_to: object, on_demand: object) -> dict[str, object]:

@@ -8,11 +8,12 @@ from typing import Generic, TypeVar
 
 from . import _names
 from ._aio import blocking
-from ._api import catalog, decode
+from ._api import catalog, decode, trash
 from ._binding import active_client, creation_fields
 from ._handle import Handle
 from .client import Client
 from .exception import InvalidError, NotFoundError
+from .records import DeletedFileSystem
 
 H = TypeVar("H", bound=Handle)
 
@@ -66,13 +67,44 @@ class Objects(Generic[H]):
 
     @blocking
     def delete(self, name: str, *, allow_missing: bool = False, environment_name: str | None = None, client: Client | None = None) -> None:
-        """Delete a file system and all its data. This cannot be undone."""
+        """Move a file system to the trash, and free its name. `undelete` restores it, by default for a day.
+
+        A cluster without a trash destroys the data at once.
+        """
         try:
             client, record = self._find(name, environment_name, client)
             catalog.delete(client._transport, record)
         except NotFoundError:
             if not allow_missing:
                 raise
+
+    @blocking
+    def list_deleted(self, *, environment_name: str | None = None, client: Client | None = None) -> builtins.list[DeletedFileSystem]:
+        """The file systems in the trash, most recently deleted first. Several can have the same name."""
+        client = active_client(client)
+        return trash.listing(client._transport, self._kind, client._resolve_environment(environment_name))
+
+    @blocking
+    def undelete(
+        self, name_or_id: str, *, new_name: str | None = None, environment_name: str | None = None, client: Client | None = None
+    ) -> H:
+        """Restore a file system from the trash, with its id and in its environment. `environment_name` is where a name is looked up.
+
+        If several deleted file systems have the name, `InvalidError` lists their ids. If the name is in use again, the call raises
+        `AlreadyExistsError`; pass `new_name`.
+        """
+        what, prefix = catalog.CLASS_NAMES[self._kind], catalog.ID_PREFIXES[self._kind]
+        if new_name is not None:
+            _names.check_name(new_name, what)
+        client = active_client(client)
+        if not _names.is_id(name_or_id):
+            _names.check_name(name_or_id, what)
+            id = trash.find_id(client._transport, self._kind, name_or_id, client._resolve_environment(environment_name))
+        elif name_or_id.startswith(prefix):
+            id = name_or_id
+        else:
+            raise InvalidError(f"{name_or_id!r} is not the id of a {what}, which starts with {prefix}")
+        return self._type._hydrated(trash.undelete(client._transport, id, new_name, f"undelete {what} {name_or_id!r}"), client)
 
     def _create(self, name: str, fields: dict[str, object], environment: str | None, client: Client | None) -> catalog.Record:
         _names.check_name(name, catalog.CLASS_NAMES[self._kind])

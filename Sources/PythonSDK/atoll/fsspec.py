@@ -28,7 +28,7 @@ __all__ = ["AtollFileSystem"]
 
 
 class AtollFileSystem(Namespace):
-    """The options are those of `Client`. `version` selects a version of a volume by number or tag, and is read-only.
+    """The options are those of `Client`. `version` is read-only: a volume's version or tag, or a network file system's snapshot.
 
     fsspec shares instances for the life of the process, so an instance caches no listings, names or tags: each call resolves them
     once. An open file stays with the file system, and the tagged version, in which it was opened.

@@ -9,14 +9,15 @@ from typing import IO, ClassVar
 
 from . import _glob, _names, _threads, _unsupported
 from ._aio import Blocking, Context, Immediate, Stream, blocking, immediate
-from ._api import batches, decode, source
+from ._api import batches, decode, snapshots, source
+from ._api.files import Files
 from ._binding import Binding, creation_fields
 from ._handle import Handle
 from ._objects import Objects
 from ._output import Progress, ProgressCallback
 from .client import Client
 from .exception import InvalidError
-from .records import FileEntry
+from .records import FileEntry, Snapshot
 
 _TRANSFERS = 20
 
@@ -62,7 +63,7 @@ class NetworkFileSystem(Handle):
     @Blocking
     @staticmethod
     def delete(name: str, client: Client | None = None, environment_name: str | None = None) -> None:
-        """Delete a file system and all its data. This cannot be undone."""
+        """The same as `objects.delete`: the file system moves to the trash, from which `objects.undelete` restores it."""
         NetworkFileSystem.objects.delete(name, client=client, environment_name=environment_name)
 
     @Blocking
@@ -142,10 +143,39 @@ class NetworkFileSystem(Handle):
     @blocking
     def remove_file(self, path: _names.PathLike, recursive: bool = False) -> None:
         remote = _names.normal_path(path)
-        self._files().remove(remote, recursive=recursive)
+        self._writable_files().remove(remote, recursive=recursive)
+
+    @blocking
+    def snapshot(self, name: str | None = None) -> Snapshot:
+        """Take a read-only snapshot of all files. Without `name`, the cluster chooses one. A name in use raises `AlreadyExistsError`.
+
+        Writes that a mount has not yet flushed are not included. Names that start with "auto-" are reserved for scheduled snapshots.
+        """
+        if name is not None:
+            _names.check_tag(name, "snapshot name")
+        files = self._writable_files()
+        return snapshots.take(files.transport, files.record, name)
+
+    @blocking
+    def snapshots(self) -> list[Snapshot]:
+        """All snapshots, oldest first."""
+        record = self._record()
+        return snapshots.listing(self._binding.connect()._transport, record)
+
+    def at(self, snapshot: str | int | Snapshot) -> "NetworkFileSystem":
+        """A read-only handle to one snapshot, by its name or version, for reading, listing and mounting.
+
+        A name is resolved at the handle's first use, so all its reads see one snapshot.
+        """
+        return self._at(_names.snapshot_version_or_name(snapshot))
+
+    def _writable_files(self) -> Files:
+        if self._options.version is not None:
+            raise InvalidError("a snapshot is read-only; use the handle on which at() was called")
+        return self._files()
 
     def _upload(self, sources: dict[str, source.Source], progress_cb: ProgressCallback | None) -> int:
-        files = self._files()
+        files = self._writable_files()
         sizes = {path: item.size or 0 for path, item in sources.items()}
         with Progress(files.record.label, source.total_size(sources), progress_cb) as progress:
 

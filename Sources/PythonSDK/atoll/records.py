@@ -35,6 +35,30 @@ class VolumeInfo:
 
 
 @dataclass(frozen=True)
+class DeletedFileSystem:
+    """A file system in the trash. It can be undeleted until `expires_at`, unless an admin empties the trash first."""
+
+    object_id: str
+    name: str
+    deleted_at: datetime
+    deleted_by: str
+    expires_at: datetime
+
+
+@dataclass(frozen=True)
+class Snapshot:
+    """A read-only, point-in-time copy of a network file system. `bytes` includes the content that it shares with other snapshots."""
+
+    name: str
+    version: int
+    created_at: datetime
+    created_by: str
+    scheduled: bool
+    files: int
+    bytes: int
+
+
+@dataclass(frozen=True)
 class Conflict:
     """A path that two commits changed. The later commit won; the other content is in `losing_version`.
 

@@ -7,7 +7,7 @@ from datetime import datetime, timedelta, timezone
 from typing import TypeAlias
 
 from ..exception import InvalidError
-from ..records import Change, Conflict, FileEntry, FileEntryType, Receipt, Version
+from ..records import Change, Conflict, DeletedFileSystem, FileEntry, FileEntryType, Receipt, Snapshot, Version
 from .transport import JSON
 
 Wait: TypeAlias = str | Sequence[str] | None
@@ -70,6 +70,16 @@ def version(value: JSON) -> Version:
     message = _REQUEST_MARKER.sub("", value["message"])
     tags = tuple(value.get("tags", ()))
     return Version(value["version"], moment(value["time_ns"]), value["region"], message, value["digest"], value["changes"], tags)
+
+
+def snapshot(value: JSON) -> Snapshot:
+    created = moment(value["created_at_ns"])
+    return Snapshot(value["name"], value["version"], created, value["created_by"], value["scheduled"], value["files"], value["bytes"])
+
+
+def deleted_file_system(value: JSON) -> DeletedFileSystem:
+    deleted, expires = moment(value["deleted_at_ns"]), moment(value["expires_at_ns"])
+    return DeletedFileSystem(value["id"], value["name"], deleted, value["deleted_by"], expires)
 
 
 def change(value: JSON) -> Change:

@@ -9,7 +9,7 @@ from dataclasses import replace
 
 from ..exception import ConflictError, NotFoundError
 from ..records import TagMove
-from . import catalog, decode, outcomes
+from . import catalog, decode, outcomes, snapshots
 from .transport import JSON, Request, Transport
 
 _HISTORY_FEATURE_LEVEL = 15
@@ -24,7 +24,9 @@ def listing(transport: Transport, record: catalog.Record, *, stale: bool) -> dic
 
 
 def resolve(transport: Transport, record: catalog.Record, version: int | str, *, stale: bool = False) -> int:
-    """The number that a tag names now. A number is returned as it is."""
+    """The number that a tag, or a network file system's snapshot, names now. A volume's version number is returned as it is."""
+    if record.kind == "nfs":
+        return snapshots.resolve(transport, record, version)
     if isinstance(version, int):
         return version
     request = Request("GET", _url(record, version), f"find tag {version!r} of {record.label}", query={"stale": stale or None})

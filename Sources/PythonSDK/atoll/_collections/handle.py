@@ -149,7 +149,10 @@ class Manager(Generic[C]):
 
     @blocking
     def delete(self, name: str, *, allow_missing: bool = False, environment_name: str | None = None, client: Client | None = None) -> None:
-        """Delete a collection and all its data, unless its file system holds anything else. This cannot be undone."""
+        """Delete a collection, unless its file system holds anything else.
+
+        The file system moves to the trash, from which `NetworkFileSystem.objects.undelete` restores it.
+        """
         handle = self._type.from_name(name, environment_name=environment_name, client=client)
         try:
             store, files = handle._store(), handle._filesystem._files()

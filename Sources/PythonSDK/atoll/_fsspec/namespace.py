@@ -53,7 +53,7 @@ class Namespace(AbstractFileSystem):  # type: ignore[misc]
         if unknown := sorted(set(options) - {"use_listings_cache", "listings_expiry_time", "max_paths", "asynchronous"}):
             raise TypeError(f"unknown option {unknown[0]!r}; use endpoint, token, data_dir, region, environment, workspace or version")
         if version is not None and not _names.is_tag(version) and (type(version) is not int or version < 0):
-            raise ValueError(f"invalid version {version!r}: expected the number of a volume's version, or a tag")
+            raise ValueError(f"invalid version {version!r}: expected a version number, a volume's tag or a snapshot's name")
         super().__init__(**options)
         self.version = version
         self._call = threading.local()
@@ -150,9 +150,7 @@ class Namespace(AbstractFileSystem):  # type: ignore[misc]
             return
         client = active_client(self._client)
         with os_errors("atoll://"):
-            records = list(
-                catalog.listing(client._transport, None if self.version is None else "volume", client._resolve_environment(None))
-            )
+            records = list(catalog.listing(client._transport, None, client._resolve_environment(None)))
         for record in records:
             yield {**directory_info(str(record.name)), "id": record.id, "kind": record.kind}
             if depth != 1:
@@ -181,8 +179,6 @@ class Namespace(AbstractFileSystem):  # type: ignore[misc]
             if lookups and root in lookups and version is None:
                 return Location(lookups[root], root, inner)
             record = record or _look_up(client, root)
-            if self.version is not None and record.kind != "volume":
-                raise os_error(errno.EINVAL, name, f"{record.label} has no versions; omit the version option")
             if self.version is not None and version is None:
                 version = tags.resolve(client._transport, record, self.version)
             files = Files(client._transport, record, version)
