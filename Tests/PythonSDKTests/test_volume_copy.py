@@ -6,7 +6,9 @@ import pytest
 
 import atoll
 from atoll._api import files
+from atoll._api.transport import Transport
 from atoll.exception import InvalidError
+from atoll.fsspec import AtollFileSystem
 from storage import contents, paths, put
 
 pytestmark = pytest.mark.one_node
@@ -75,3 +77,18 @@ def test_a_refused_copy_changes_nothing(volume):
         with pytest.raises(error, match=text):
             volume.copy_files(sources, target, recursive)
     assert volume.history()[0] == before
+
+
+def test_a_recursive_copy_and_its_commit_get_the_longest_timeout(volume, monkeypatch):
+    send, timeouts = Transport.send, []
+
+    def record(transport, node, request, content=None):
+        if (request.json or {}).get("op") in ("copy", "commit"):
+            timeouts.append(request.timeout)
+        return send(transport, node, request, content)
+
+    monkeypatch.setattr(Transport, "send", record)
+    volume.copy_files(["d"], "new", recursive=True)
+    volume.copy_files(["d"], "e", recursive=True)
+    AtollFileSystem().copy(f"{volume.object_id}/d", f"{volume.object_id}/other", recursive=True)
+    assert timeouts == [600] * 6

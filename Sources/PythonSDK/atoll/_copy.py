@@ -10,8 +10,6 @@ from ._api.files import Files
 from ._api.session import Session
 from .exception import InvalidError
 
-_COPY_TIMEOUT_S = 120
-
 
 class Copy:
     """Unlike `cp`, it creates missing directories, because a volume that is not mounted has no other way to make one."""
@@ -38,7 +36,7 @@ class Copy:
             if not is_directory and copied_files.setdefault(destination, source) != source:
                 raise InvalidError(f"cannot {subject}: {copied_files[destination]!r} is copied there too")
             if _type(session, destination) != "dir":
-                session.perform("copy", source=source, target=destination, recursive=is_directory, timeout=_COPY_TIMEOUT_S)
+                session.copy(source, destination, recursive=is_directory)
             elif is_directory:
                 _merge(files, session, source, destination)
             else:
@@ -56,7 +54,7 @@ class Copy:
 def _merge(files: Files, session: Session, source: str, destination: str) -> None:
     """The cluster copies a directory only to a free name, so the entries are moved out of a scratch copy, which is never committed."""
     scratch = f"/.copy-{uuid.uuid4().hex}"
-    session.perform("copy", source=source, target=scratch, recursive=True, timeout=_COPY_TIMEOUT_S)
+    session.copy(source, scratch, recursive=True)
     pending = [(scratch, destination)]
     while pending:
         origin, directory = pending.pop()

@@ -126,9 +126,7 @@ class Volume(Handle):
 
         A tag is resolved at the handle's first use, so all its reads see one version. Call `at` again to see where the tag is then.
         """
-        volume = self._with(dataclasses.replace(self._options, version=_names.version_or_tag(version)))
-        volume._pins = {}
-        return volume
+        return self._at(_names.version_or_tag(version))
 
     @immediate
     def mount(self, path: _names.PathLike, *, region: str | None = None, follow: bool | str = False) -> Context[str]:
@@ -182,7 +180,7 @@ class Volume(Handle):
         files = self._writable_files()
         if recursive and files.record.version == 1:
             raise ValueError(f"cannot copy recursively in {files.record.label}: it has version 1; copy files, or use a version 2 volume")
-        files.change(lambda session: copy.stage(files, session))
+        files.change(lambda session: copy.stage(files, session), is_large=recursive)
 
     @blocking
     def commit(self, *, message: str = "", wait: decode.Wait = None, if_unchanged: bool = False) -> Receipt:

@@ -53,7 +53,7 @@ class ReadState:
 
 @dataclass(frozen=True)
 class Files:
-    """`version` pins reads to a past version of a volume."""
+    """`version` pins reads to a past version of a volume, or to a snapshot of a network file system."""
 
     transport: Transport
     record: catalog.Record
@@ -192,14 +192,14 @@ class Files:
         report = self._retrying(lambda node: self.transport.send(node, request), is_safe=False)
         return catalog.confirm_regions(self.transport, regions, report)
 
-    def change(self, action: Callable[[Session], object], *, is_idempotent: bool = False) -> Receipt | None:
-        """Run `action` in a session. On a volume it is one commit, made exactly once.
+    def change(self, action: Callable[[Session], object], *, is_idempotent: bool = False, is_large: bool = False) -> Receipt | None:
+        """Run `action` in a session. On a volume it is one commit, made exactly once, with the longest timeout if it `is_large`.
 
         On a network file system each operation takes effect at once, and `action` is repeated after a failure only if it is idempotent.
         """
         self._check_writable()
         if self.record.kind == "volume":
-            return transact(self.transport, self.record, action, CommitOptions())
+            return transact(self.transport, self.record, action, CommitOptions(), None if is_large else 0)
         self.in_session(action, is_safe=is_idempotent)
         return None
 

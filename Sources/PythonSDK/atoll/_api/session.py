@@ -16,6 +16,8 @@ from .transport import JSON, TRANSIENT, Request, Transport
 _IDLE_LIMIT_MS = 120_000
 _REMOVAL_STEPS = 100_000
 _REMOVAL_TIMEOUT_S = 120
+# The longest that a node allows. A tree is copied in one request, and a million files take about a minute.
+_COPY_TIMEOUT_S = 600
 _MESSAGE_BYTES = 4_000
 # Completes "cannot … Volume 'name'".
 _VERBS = {
@@ -104,6 +106,9 @@ class Session:
                 self.perform("make_directory", path=path, parents=True)
                 return
         self.perform("make_directory", path=path, parents=True)
+
+    def copy(self, source: str, target: str, *, recursive: bool) -> None:
+        self.perform("copy", source=source, target=target, recursive=recursive, timeout=_COPY_TIMEOUT_S)
 
     def remove(self, path: str, *, recursive: bool) -> None:
         """A node removes a limited number of objects at a time, so a large tree takes several steps."""

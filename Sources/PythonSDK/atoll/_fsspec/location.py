@@ -114,7 +114,7 @@ class Location:
                     count += len(block)
                     yield block
                 # The node compares the ETag before it reads, and a network file system can be written in place meanwhile.
-                if self.files.record.kind == "nfs" and count > (_ATOMIC_READ_BYTES if is_first else 0):
+                if self.files.record.kind == "nfs" and self.files.version is None and count > (_ATOMIC_READ_BYTES if is_first else 0):
                     b"".join(self.files.read(self.path, 0, 1, state))
             except exception.ConflictError:
                 raise os_error(errno.ESTALE, self.name, "The file changed while it was being read; open it again") from None
@@ -156,10 +156,10 @@ class Location:
             if session.stat(self.path) is not None:
                 raise os_error(errno.EEXIST, self.name)
             session.make_directories(self.parent.path)
-            session.perform("copy", source=source.path, target=self.path, recursive=True, timeout=120)
+            session.copy(source.path, self.path, recursive=True)
 
         with self._changing():
-            self.files.change(copy)
+            self.files.change(copy, is_large=True)
 
     def rename_from(self, source: "Location") -> None:
         if self.path == source.path:
