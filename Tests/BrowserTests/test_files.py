@@ -94,7 +94,7 @@ def test_addresses_and_snippets_follow_the_environment(visitors, cluster, api, n
 def test_tabs_and_copy_work_by_keyboard(visitors, cluster, api, name):
     api.create(name, "nfs")
     page = visitors.open(cluster, f"/apps/default/{name}", permissions=["clipboard-read", "clipboard-write"])
-    expect(page.get_by_role("tab")).to_have_text(["Files", "Mount", "Clients and locks"])
+    expect(page.get_by_role("tab")).to_have_text(["Files", "Mount", "Snapshots", "Clients and locks"])
     tab(page, "Files").press("ArrowRight")
     expect(tab(page, "Mount")).to_be_focused()
     expect(tab(page, "Mount")).to_have_attribute("aria-selected", "true")

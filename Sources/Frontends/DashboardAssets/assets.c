@@ -102,6 +102,9 @@ static const unsigned char fs_regions_js[] = {
 static const unsigned char fs_replication_js[] = {
 #embed "static/fs-replication.js"
 };
+static const unsigned char fs_snapshots_js[] = {
+#embed "static/fs-snapshots.js"
+};
 static const unsigned char fs_tags_js[] = {
 #embed "static/fs-tags.js"
 };
@@ -146,6 +149,9 @@ static const unsigned char storage_create_js[] = {
 };
 static const unsigned char storage_lists_js[] = {
 #embed "static/storage-lists.js"
+};
+static const unsigned char storage_trash_js[] = {
+#embed "static/storage-trash.js"
 };
 static const unsigned char storage_css[] = {
 #embed "static/storage.css"
@@ -229,6 +235,7 @@ static const atoll_asset assets[] = {
     ASSET("static/fs-preview.js", fs_preview_js),
     ASSET("static/fs-regions.js", fs_regions_js),
     ASSET("static/fs-replication.js", fs_replication_js),
+    ASSET("static/fs-snapshots.js", fs_snapshots_js),
     ASSET("static/fs-tags.js", fs_tags_js),
     ASSET("static/fs-uploads.js", fs_uploads_js),
     ASSET("static/layout.js", layout_js),
@@ -244,6 +251,7 @@ static const atoll_asset assets[] = {
     ASSET("static/region-picker.js", region_picker_js),
     ASSET("static/storage-create.js", storage_create_js),
     ASSET("static/storage-lists.js", storage_lists_js),
+    ASSET("static/storage-trash.js", storage_trash_js),
     ASSET("static/storage.css", storage_css),
     ASSET("static/storage.js", storage_js),
     ASSET("static/theme.js", theme_js),

@@ -16,9 +16,11 @@ import { fromUrl, toText } from "./fs-paths.js";
 import { currentPlace, goTo, onPlace } from "./fs-place.js";
 import { regionsPanel } from "./fs-regions.js";
 import { replicationPanel } from "./fs-replication.js";
+import { snapshotsPanel } from "./fs-snapshots.js";
 import { onCluster } from "./live.js";
 
 const POLL_MS = 2000;
+const TRASH_FEATURE_LEVEL = 18;
 const ID = /^(vo|sv)-[A-Za-z0-9]{22}$/;
 
 /** Each has `show(place)` and `stop()`. */
@@ -29,6 +31,7 @@ const PANELS = {
   conflicts: conflictsPanel,
   regions: regionsPanel,
   replication: replicationPanel,
+  snapshots: snapshotsPanel,
   clients: clientsPanel,
 };
 /** These need no names or content, so they work on a node outside a volume's regions. */
@@ -107,15 +110,24 @@ function setUpTabs() {
   });
 }
 
+/** The page cannot see `limits.trash_s`, so it does not promise that the trash is enabled. */
+function deletionWarning(featureLevel) {
+  const effect = `This deletes all its files and ${isVolume() ? "versions" : "snapshots"}, and its mounts stop working.`;
+  if (!known.filesystem.name || featureLevel < TRASH_FEATURE_LEVEL) return `${effect} It cannot be undone.`;
+  return `${effect} Unless this cluster's trash is disabled, you can undelete it on the Storage page, by default for a day.`;
+}
+
 function setUpDelete() {
   const { id, kind } = known.filesystem;
   const label = `Delete ${KIND_NAMES[kind]}`;
+  let featureLevel;
+  get("/status").then((status) => (featureLevel = status.feature_level), () => {});
   Object.assign(byId("delete"), { hidden: false, title: label, ariaLabel: label });
   byId("delete").addEventListener("click", async () => {
     const typed = labelOf(known.filesystem);
     const isDeleted = await confirmAction({
       title: `${label} ${typed}?`,
-      text: `This deletes all its files${isVolume() ? " and versions" : ""}, and its mounts stop working. It cannot be undone.`,
+      text: deletionWarning(featureLevel),
       label: "Delete",
       typed,
       action: () => api("DELETE", `/filesystems/${id}`, { timeoutMs: WRITE_TIMEOUT_MS }),

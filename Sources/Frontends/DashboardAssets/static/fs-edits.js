@@ -12,10 +12,11 @@ export const commitMessage = (verb, path) => `${verb} ${[...toText(path)].slice(
 export function confirmDelete(path, type) {
   const name = toText(baseName(path));
   const what = { dir: "the folder and everything in it", link: "the symbolic link, not its target" }[type] ?? "the file";
+  const recovery = isVolume() ? "Earlier versions of the volume are not changed." : "It can be recovered only from an earlier snapshot.";
   const query = { recursive: type === "dir", message: commitMessage("Delete", path) };
   return confirmAction({
     title: `Delete ${name}?`,
-    text: `This deletes ${what}. ${isVolume() ? "Earlier versions of the volume are not changed." : "It cannot be undone."}`,
+    text: `This deletes ${what}. ${recovery}`,
     label: "Delete",
     async action() {
       await api("DELETE", fileRoute(path), { query, timeoutMs: WRITE_TIMEOUT_MS });

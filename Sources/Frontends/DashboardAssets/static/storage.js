@@ -7,6 +7,7 @@ import { healthBadge, kindBadge, labelOf, pageOf } from "./filesystems.js";
 import { formatBytes, formatCount, formatTime } from "./format.js";
 import { openCreateDialog } from "./storage-create.js";
 import { serialized, updateRows, watchCatalog } from "./storage-lists.js";
+import { readTrash, showTrash } from "./storage-trash.js";
 
 const PAGE_SIZE = 50;
 const USAGE_INTERVAL_MS = 3000;
@@ -15,7 +16,7 @@ const query = new URLSearchParams(location.search);
 const fields = byId("filters").elements;
 const filters = () => Object.fromEntries(new FormData(byId("filters")));
 let page = Math.max(1, parseInt(query.get("page")) || 1);
-let filesystems, usageTimer;
+let filesystems, trash, rights, usageTimer;
 let manageable = [];
 let shown = [];
 /** By id. Null if the request for it failed. */
@@ -91,7 +92,8 @@ function render() {
   // Ids are random, so a short search would match them anywhere but at the start.
   const isFound = ({ id, name }) => name?.toLowerCase().includes(text) || id.toLowerCase().startsWith(text);
   const isSelected = (each) => (!environment || each.environment === environment) && (!kind || each.kind === kind);
-  const matches = filesystems.filter(isSelected).filter(isFound);
+  const isMatch = (each) => isSelected(each) && isFound(each);
+  const matches = filesystems.filter(isMatch);
   const pages = Math.max(1, Math.ceil(matches.length / PAGE_SIZE));
   page = Math.max(1, Math.min(page, pages));
   const start = (page - 1) * PAGE_SIZE;
@@ -105,6 +107,7 @@ function render() {
   byId("pager").hidden = pages === 1;
   byId("previous").ariaDisabled = page === 1;
   byId("next").ariaDisabled = page === pages;
+  showTrash(trash, isMatch, rights.mayManage, refresh);
 }
 
 const refreshUsage = serialized(async () => {
@@ -151,10 +154,11 @@ byId("previous").addEventListener("click", () => step(-1));
 byId("next").addEventListener("click", () => step(1));
 byId("create").addEventListener("click", create);
 
-watchCatalog("file systems", byId("storage"), async () => {
-  const [list, { environments }, rights] = await Promise.all([api("GET", "/filesystems"), api("GET", "/environments"), access()]);
+const refresh = watchCatalog("file systems", byId("storage"), async () => {
+  let environments;
+  const requests = [api("GET", "/filesystems"), api("GET", "/environments"), readTrash(), access()];
+  [{ filesystems }, { environments }, trash, rights] = await Promise.all(requests);
   const names = environments.map(({ name }) => name);
-  filesystems = list.filesystems;
   manageable = names.filter(rights.mayManage);
   byId("create").hidden = manageable.length === 0;
   // A token for one file system sees no environments.
