@@ -11,10 +11,13 @@ package final class ProgressLine: Sendable {
 
     private let label: String
     private let total: UInt64?
+    private let unit: String?
     private let began = ContinuousClock.now
     private let state = Mutex(State())
 
-    package init(_ label: String, total: UInt64?) {
+    /// With `unit`, it shows only a count of those, instead of bytes.
+    package init(_ label: String, total: UInt64?, unit: String? = nil) {
+        self.unit = unit
         self.label = label
         self.total = total
     }
@@ -41,6 +44,7 @@ package final class ProgressLine: Sendable {
     package var done: UInt64 { state.withLock { $0.done } }
 
     private func text(_ done: UInt64, _ elapsed: Duration) -> String {
+        if let unit { return "\(label)  \(done) \(unit)" }
         let seconds = Double(elapsed.inNanosecondsForDisplay) / 1e9
         let rate = Double(done) / max(seconds, 0.001)
         var text = "\(label)  \(Show.bytes(done))"

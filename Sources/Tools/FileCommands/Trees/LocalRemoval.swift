@@ -71,7 +71,7 @@ struct LocalRemoval: Sendable {
     }
 
     private func remove(_ path: LocalPath, isDirectory: Bool) throws {
-        options.list("delete", path.shown, isDirectory: isDirectory)
+        options.willDelete(path.shown, isDirectory: isDirectory)
         guard options.isDryRun || path.remove(isDirectory: isDirectory) else { throw failure(path) }
     }
 

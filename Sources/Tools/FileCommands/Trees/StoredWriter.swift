@@ -42,7 +42,7 @@ struct StoredWriter: Sendable {
         var count = 0
 
         func remove(_ path: FilePath, isDirectory: Bool) async throws {
-            options.list("delete", path.shown, isDirectory: isDirectory)
+            options.willDelete(path.shown, isDirectory: isDirectory)
             count += 1
             pending.append((.remove(path: path, recursive: false), path))
             guard pending.count == ChangeBatch.changeLimit else { return }

@@ -10,6 +10,7 @@ package struct TransferOptions: Sendable {
     let rules: IgnoreRules
     /// Standard output is kept for a JSON document.
     let json: Bool
+    let deletions = ProgressLine("deleting", total: nil, unit: "objects")
 
     /// The patterns of `excludes` take precedence over those in the files `excludeFiles`.
     package init(force: Bool, deletes: Bool, isDryRun: Bool, excludes: [String], excludeFiles: [String], json: Bool) throws {
@@ -27,6 +28,10 @@ package struct TransferOptions: Sendable {
     func requireNoneForStream(_ operation: String) throws {
         guard deletes || isDryRun || !rules.isEmpty else { return }
         throw CommandFailure.usage(operation, "-", "--delete, --exclude, --exclude-from and --dry-run do not apply to a stream")
+    }
+
+    func willDelete(_ path: @autoclosure () -> String, isDirectory: Bool) {
+        if isDryRun { list("delete", path(), isDirectory: isDirectory) } else { deletions.add(1) }
     }
 
     /// Prints a change that a dry run would make.

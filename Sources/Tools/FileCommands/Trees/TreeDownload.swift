@@ -37,7 +37,7 @@ final class TreeDownload: Sendable {
     private var operation: String { files.names.operation }
 
     func run() async throws -> TransferTotals {
-        defer { single.progress.end() }
+        defer { for line in [single.progress, options.deletions] { line.end() } }
         for directory in tree.directories { try prepare(directory) }
         try await fetchFiles()
         if options.deletes { try await deleteExtraneous() }

@@ -59,7 +59,7 @@ final class TreeUpload: Sendable {
     private var options: TransferOptions { put.options }
 
     func run() async throws -> TransferTotals {
-        defer { progress.end() }
+        defer { for line in [progress, options.deletions] { line.end() } }
         if root.stored != nil, !put.force { try await refuseExisting() }
         let directories = try await sendFiles()
         try source.requirePresent(root.item)
