@@ -241,6 +241,7 @@ struct ClusterRun {
             for (region, version) in zip(regions, world.olderVersions(of: place, regions.count)) {
                 addVerifier(place, files, region, at: version)
             }
+            for (region, version) in zip(regions, world.keptSnapshots(of: place)) { addVerifier(place, files, region, at: version) }
         }
         let limit = scenario.expectations.recoveryMax
         let areDone = run("verify", for: limit) { world in world.clients[first...].allSatisfy(\.isDone) }

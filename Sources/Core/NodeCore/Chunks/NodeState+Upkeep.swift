@@ -94,12 +94,12 @@ extension NodeState {
                 upkeep.forbidSweep()
                 continue
             }
-            if settings.mutant == .trashUnmarked, withRecord(of: group, { $0.isActive }) == false { continue }
             states[group] = state
             let names: ChunkScan =
                 switch settings.mutant {
                 case .olderVersionsUnmarked?: ChunkScan(state.tree, besides: nil)
                 case .heldContentUnmarked?: ChunkScan(state)
+                case .trashUnmarked? where withRecord(of: group, { $0.isActive }) == false: ChunkScan(state.tree, besides: state.tree)
                 default: all
                 }
             let wanted = placement(of: group, by: table)

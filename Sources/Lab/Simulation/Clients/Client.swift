@@ -36,6 +36,8 @@ package struct ClientPlan: Hashable, Sendable {
     /// Jobs in a hundred of a volume's client that move or list its tag, and jobs that prune the volume.
     package var tagPercent = 0
     package var prunePercent = 0
+    /// Jobs in a hundred of a network file system's client that take, delete or list snapshots. It then reads from one.
+    package var snapshotPercent = 0
     /// Clones of the file system that each of these clients makes, and nothing else; 0: it works with the files.
     package var clones = 0
 
@@ -64,6 +66,10 @@ struct FilesystemInWorld {
     var survivingVersion: UInt64?
     /// No replica has survived, and a recovery has reported that.
     var isGone = false
+    /// Set once it has been deleted by mistake.
+    var undeleteAt: Int64?
+    /// The files of each snapshot that a client has seen, by its version; looked up only.
+    var snapshotFiles: [UInt64: [Int: UInt64]] = [:]
 }
 
 /// Something that a client does in a few operations.
@@ -88,6 +94,7 @@ struct Job {
         /// Moves the client's tag, or lists the tags.
         case tag(client: Int, version: UInt64), tags
         case prune(keep: UInt32)
+        case snapshots(SnapshotChange?)
     }
     let kind: Kind
     var file = 0
@@ -140,6 +147,7 @@ struct Job {
         case (.lockCycle, 3): .unlock(handle: handle, range: LockJob.wholeFile)
         case (.lockCycle, 4): .close(handle: handle, abandon: false)
         case (.names, _): names?.next
+        case (.snapshots(let change), 0): .versions(.snapshots(change))
         case (.clone, 1): clone?.operation
         default: volumeNext
         }
@@ -194,7 +202,8 @@ struct Job {
     var isChange: Bool {
         switch kind {
         case .write, .createNew, .remove, .commit: true
-        case .read, .list, .reload, .status, .lockCycle, .names, .edit, .move, .rollback, .diff, .clone, .conflicts, .tag, .tags, .prune:
+        case .read, .list, .reload, .status, .lockCycle, .names, .edit, .move, .rollback, .diff, .clone, .conflicts, .tag, .tags, .prune,
+            .snapshots:
             false
         }
     }
@@ -204,7 +213,8 @@ struct Job {
         switch kind {
         case .write, .createNew: step == pieces + 1
         case .remove, .commit: true
-        case .read, .list, .reload, .status, .lockCycle, .names, .edit, .move, .rollback, .diff, .clone, .conflicts, .tag, .tags, .prune:
+        case .read, .list, .reload, .status, .lockCycle, .names, .edit, .move, .rollback, .diff, .clone, .conflicts, .tag, .tags, .prune,
+            .snapshots:
             false
         }
     }
@@ -237,7 +247,8 @@ struct Client {
     var tag = TagHistory()
     /// What it looks for, in a session at the version that has it.
     var lost: LostFile?
-    /// The version of a volume that all its sessions read, of a client that verifies an older one.
+    var snapshots = SnapshotHistory()
+    /// The older version or the snapshot that its sessions read.
     var pinned: UInt64?
 
     /// Between two jobs, or before its first one.

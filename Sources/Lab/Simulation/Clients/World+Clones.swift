@@ -127,11 +127,15 @@ extension World {
         }
     }
 
-    /// Since when clients clone a file system: what a clone holds counts as read since then.
+    /// Since when clients clone a file system or take a snapshot of it: what the copy holds counts as read since then.
     var cloningSince: [Int: Int64] {
         var since: [Int: Int64] = [:]  // looked up only
         for client in clients {
-            guard let job = client.job, job.kind == .clone else { continue }
+            guard let job = client.job else { continue }
+            switch job.kind {
+            case .clone, .snapshots: break
+            default: continue
+            }
             since[client.plan.filesystem] = min(since[client.plan.filesystem] ?? .max, job.began)
         }
         return since

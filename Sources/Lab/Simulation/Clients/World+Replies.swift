@@ -31,7 +31,7 @@ extension World {
         case .outcome where mutant == .lockRefused && clients[index].job?.isAskingForLock == true:
             failed(index, FileFailure(.wouldBlock, operation: "lock", object: "a file", cause: "refused on purpose"))
         case .outcome(let outcome, _): succeeded(index, outcome.value, data)
-        case .failed(let failure): failed(index, failure)
+        case .failed(let failure): failed(index, outage(for: failure, of: clients[index].plan.filesystem))
         case .catalog: violate(.answers, "an operation was answered with a change of the catalog")
         }
     }
@@ -52,6 +52,7 @@ extension World {
         case .entries(let entries, _): listed(index, entries)
         case .conflicts(let list): listedConflicts(index, list)
         case .tags(let tags): checkTag(of: index, among: tags)
+        case .snapshots(let list): snapshotsAnswered(index, job, list)
         default: break
         }
         var pause: Int64 = 1_000
@@ -75,6 +76,7 @@ extension World {
             // A session could not be opened.
             statistics.failedOperations += 1
             lostIsGone(index, failure)
+            leaveSnapshot(index)
             // Another node of the region may have a replica.
             if residency != nil || clients[index].script != nil && hasLostReplica(index) { return move(index) }
             return schedule(index, after: 500_000_000)
@@ -102,6 +104,7 @@ extension World {
         if !failure.isAnswer { statistics.failedOperations += 1 }
         abandon(job, index, isUnknown: job.isPublishing && !failure.saysNothingHappened, isAnswered: failure.isAnswer)
         clients[index].job = nil
+        leaveSnapshot(index)
         // Whatever the session has staged by now is not known for sure: a new one begins.
         leaveSession(index)
         schedule(index, after: Int64(50 + clients[index].chance.below(450)) * 1_000_000)
@@ -166,6 +169,8 @@ extension World {
 
     private mutating func recordRegister(_ index: Int, _ job: Job, _ end: JobEnd) {
         if job.lock != nil || job.clone != nil { return }
+        if case .snapshots = job.kind { return }
+        if let version = clients[index].pinned { return readFromSnapshot(index, job, version: version) }
         let place = clients[index].plan.filesystem
         var operation = RegisterOperation(job, ended: now, end)
         statistics.checks.count(.linearizability)
@@ -274,7 +279,7 @@ extension World {
             leaveSession(index)
         case .list: if end == .absent { noteList(index, []) }
         case .edit, .move: recordEdit(index, job, end)
-        case .reload, .status, .createNew, .lockCycle, .names, .rollback, .diff, .clone, .conflicts, .tags, .prune: break
+        case .reload, .status, .createNew, .lockCycle, .names, .rollback, .diff, .clone, .conflicts, .tags, .prune, .snapshots: break
         case .tag(_, let version): if end == .success { tagMoved(index, to: version) }
         }
     }

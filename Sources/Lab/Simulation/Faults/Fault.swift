@@ -46,6 +46,10 @@ package enum Fault: Hashable, Sendable {
     case raiseLevel(Int)
     /// The operator drains the machine, removes it, and discards its disk.
     case drain(Int)
+    /// A file system is deleted by mistake. The operator undeletes it after so long.
+    case delete(Int, nanoseconds: Int64)
+    /// A network file system gets a short schedule of snapshots.
+    case scheduleSnapshots(Int)
     /// All that was broken is mended, all that was down is started.
     case healAll
 
@@ -157,6 +161,8 @@ extension World {
         case .setRegions(let stored, let onDemand): setRegions(RegionScope(stored: stored, onDemand: onDemand))
         case .raiseLevel(let node): raiseLevel(node)
         case .drain(let node): operations?.draining.append(node)
+        case .delete(let place, let span): delete(place, for: span)
+        case .scheduleSnapshots(let place): scheduleSnapshots(of: place)
         case .healAll: healAll()
         }
     }
@@ -267,6 +273,8 @@ extension World {
         case .setRegions(let stored, let onDemand): "the volume moves to \(stored), on demand in \(onDemand)"
         case .raiseLevel(let node): "\(name(node)) restarts with the newest feature level"
         case .drain(let node): "\(name(node)) is drained and removed"
+        case .delete(let place, let span): "\(filesystems[place].name) is deleted for \(seconds(span))"
+        case .scheduleSnapshots(let place): "snapshots of \(filesystems[place].name) are scheduled"
         case .healAll: "all faults are cleared"
         }
     }

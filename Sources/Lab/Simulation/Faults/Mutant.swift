@@ -99,6 +99,10 @@ package enum Mutant: String, CaseIterable, Sendable {
     case cloneUnverified = "clone-unverified"
     /// A change is executed although it reaches the leader after its timeout.
     case callsNeverExpire = "calls-never-expire"
+    /// A session on a snapshot reads the live tree.
+    case snapshotFollowsLiveTree = "snapshot-follows-live-tree"
+    /// The collector does not mark the chunks of file systems in the trash.
+    case trashUnmarked = "trash-unmarked"
 
     /// Most alter the stand-in for disks, or were pinned with it.
     package var needsStandIn: Bool { self != .marksLost }
@@ -114,7 +118,8 @@ package enum Mutant: String, CaseIterable, Sendable {
             .newReplicaServed, .commitNotSaved:
             .volume
         case .copiesUnverified, .serveDecay, .olderVersionsUnmarked, .marksLost, .plansIgnoreRegions, .strayCopies,
-            .remoteReferencesIgnored, .failedListingIgnored, .drainWithoutContent, .copiesNotRead, .lossesUnreported:
+            .remoteReferencesIgnored, .failedListingIgnored, .drainWithoutContent, .copiesNotRead, .lossesUnreported,
+            .snapshotFollowsLiveTree, .trashUnmarked:
             .content
         case .readWithoutConfirmation, .leaseWithoutBound, .leaseWithoutDrift, .lockShared, .sharedBesideExclusive, .unlockIgnored,
             .renameInTwo, .callsNeverExpire:
@@ -176,6 +181,8 @@ package enum Mutant: String, CaseIterable, Sendable {
         case .commitNotSaved: .commitNotSaved
         case .cloneUnverified: .cloneUnverified
         case .changesDropped: .changesDropped
+        case .snapshotFollowsLiveTree: .snapshotFollowsLiveTree
+        case .trashUnmarked: .trashUnmarked
         case .olderVersionsUnmarked: .olderVersionsUnmarked
         default: nil
         }

@@ -19,6 +19,7 @@ struct Operations {
     var waitsFor: String? = "its first look"
     /// No request goes to the catalog before this time.
     var nextRequest: Int64 = 0
+    var nextUndelete: Int64 = 0
 }
 
 // An operator who follows the manual while clients work and faults happen: drains machines, runs `node recover` after disks are lost, and
@@ -28,8 +29,9 @@ extension World {
         after(250_000_000, .operate)
         // The operator's steps make plans that last only seconds, and no acknowledgement may fall within those.
         for place in filesystems.indices { notePlan(of: place) }
+        let trash = undeleteFilesystems()
         let (recovery, drain) = (recoverLostMachines() ?? leaveEmptyRegions(), continueDrains())
-        let waitsFor = recovery ?? drain ?? replicaCatchingUp()
+        let waitsFor = recovery ?? drain ?? trash ?? replicaCatchingUp()
         if waitsFor != operations?.waitsFor { trace.line(now, "the operator waits for \(waitsFor ?? "nothing")") }
         operations?.waitsFor = waitsFor
     }

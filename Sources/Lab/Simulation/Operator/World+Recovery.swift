@@ -34,7 +34,7 @@ extension World {
         if let (group, node) = plan.blocked.first { return "the replica of \(group) on \(node) to run" }
 
         // "No replica survives. Delete it, and restore it from a backup."
-        let gone = best.state.catalog.filesystems.values.filter { $0.isActive && !plan.surviving.contains($0.group) }
+        let gone = best.state.catalog.filesystems.values.filter { $0.isStored && !plan.surviving.contains($0.group) }
         for place in filesystems.indices where gone.contains(where: { $0.id == filesystems[place].id }) { filesystems[place].isGone = true }
         guard gone.isEmpty else {
             request(gone.map { .deleteFilesystem(.id($0.id), allowMissing: true) }, at: best)
@@ -42,7 +42,7 @@ extension World {
         }
         for host in members {
             // any order: an ordered table, and any record will do
-            for record in host.state.catalog.filesystems.values where record.isActive && operations.rebuilt.contains(record.group) {
+            for record in host.state.catalog.filesystems.values where record.isStored && operations.rebuilt.contains(record.group) {
                 if ids.contains(where: record.plan.contains) { return "a plan of \(record.label) without the lost nodes" }
             }
             if let outage = host.state.outages.first(where: { operations.rebuilt.contains($0.group) }) {

@@ -20,6 +20,7 @@ struct SwarmFeatures {
             drawDrain(&scenario)
             if scenario.hasOperator { drawDiskFaults(&scenario) }
         }
+        drawUndo(&scenario)
         drawUpgrade(&scenario)
         scenario.faults.sort { $0.at < $1.at }
     }
@@ -101,6 +102,24 @@ struct SwarmFeatures {
         guard chance.below(3) == 0 else { return }
         for _ in 0...chance.below(6) {
             scenario.add(.decay(chance.below(founders), chunks: 1 + chance.below(60)), at: scenario.anyTime(&chance))
+        }
+    }
+
+    /// Clients take and read snapshots. Where an operator can work, file systems also spend some time in the trash.
+    private func drawUndo(_ scenario: inout Scenario) {
+        var chance = generator(0x75_6E64_6F04_0F4F)
+        guard SeededGenerator.mix(chance.state) % 5 == 0 else { return }
+        let hasClones = scenario.clients.contains { $0.clones > 0 }
+        for place in scenario.clients.indices { scenario.clients[place].snapshotPercent = 12 }
+        for place in scenario.filesystems.indices {
+            if scenario.filesystems[place].kind == .nfs { scenario.add(.scheduleSnapshots(place), at: scenario.anyTime(&chance)) }
+            guard scenario.minority == nil, !hasClones else { continue }
+            scenario.hireOperator()
+            for _ in 0..<chance.below(3) {
+                let span = Int64([500, 4_000, 25_000][chance.below(3)]) * 1_000_000
+                let at = scenario.anyTime(&chance)
+                scenario.add(.delete(place, nanoseconds: span), at: at)
+            }
         }
     }
 

@@ -1,0 +1,102 @@
+import Catalog
+import FileAPI
+import Namespace
+import NodeCore
+import Primitives
+
+/// What a client has done with snapshots.
+struct SnapshotHistory {
+    var attempts = 0
+    /// Acknowledged, and never asked to be deleted. Oldest first.
+    var kept: [FileSnapshot] = []
+    /// Reads until it returns to the live tree.
+    var readsLeft = 0
+}
+
+// A snapshot holds what its file system held at one moment between the call and the answer. It never changes, and stays until it is deleted.
+extension World {
+    mutating func scheduleSnapshots(of place: Int) {
+        guard let id = filesystems[place].id, let host = bestInformedHost else { return }
+        submit(.scheduleSnapshots(id, SnapshotPlan(seconds: 2, keep: 2)), at: host.index)
+    }
+
+    mutating func makeSnapshotJob(_ file: Int, _ index: Int) -> Job? {
+        if clients[index].pinned != nil { return makeJob(.read, file, index) }
+        let percent = clients[index].plan.snapshotPercent
+        guard percent > 0, clients[index].chance.below(100) < percent else { return nil }
+        switch clients[index].chance.below(4) {
+        case 0 where !clients[index].snapshots.kept.isEmpty:
+            return Job(.snapshots(.delete(name: clients[index].snapshots.kept.removeFirst().name)))
+        case 0, 1: return Job(.snapshots(nil))
+        default:
+            clients[index].snapshots.attempts += 1
+            return Job(.snapshots(.take(name: "client\(index)-\(clients[index].snapshots.attempts)", by: TagAuthor())))
+        }
+    }
+
+    mutating func snapshotsAnswered(_ index: Int, _ job: Job, _ list: [FileSnapshot]) {
+        let place = clients[index].plan.filesystem
+        if case .snapshots(.take(let name, _)?) = job.kind {
+            guard let taken = list.first(where: { $0.name == name }) else { return violate(.durability, "snapshot \(name) is not listed") }
+            clients[index].snapshots.kept.append(taken)
+            if let files = files(ofSnapshot: taken.version.rawValue, place) {
+                for file in Set(files.keys).union(histories.files(of: place)).sorted() {
+                    statistics.checks.count(.linearizability)
+                    histories.register(place, file, RegisterOperation(kind: .read, value: files[file], began: job.began, ended: now))
+                }
+            }
+        }
+        checkKeptSnapshots(of: index, among: list)
+        if list.count(where: \.isScheduled) > 2 { violate(.content, "\(filesystems[place].name) keeps too many scheduled snapshots") }
+        guard !list.isEmpty else { return }
+        clients[index].snapshots.readsLeft = 3
+        clients[index].pinned = list[clients[index].chance.below(list.count)].version.rawValue
+        leaveSession(index)
+    }
+
+    /// A rebuild may have lost the newest ones.
+    private mutating func checkKeptSnapshots(of index: Int, among list: [FileSnapshot]) {
+        let share = filesystems[clients[index].plan.filesystem]
+        statistics.checks.count(.durability)
+        guard share.survivingVersion == nil, let lost = clients[index].snapshots.kept.first(where: { !list.contains($0) }) else { return }
+        violate(.durability, "\(share.name) has lost or changed snapshot \(lost.name)")
+    }
+
+    /// As the first replica that was asked had them. Nil if no machine that is up has the snapshot.
+    private mutating func files(ofSnapshot version: UInt64, _ place: Int) -> [Int: UInt64]? {
+        if filesystems[place].snapshotFiles[version] == nil, let tree = newestReplica(of: place)?.namespace.snapshotTree(VersionID(version))
+        {
+            filesystems[place].snapshotFiles[version] = values(in: tree)
+        }
+        return filesystems[place].snapshotFiles[version]
+    }
+
+    mutating func readFromSnapshot(_ index: Int, _ job: Job, version: UInt64) {
+        let place = clients[index].plan.filesystem
+        if let files = files(ofSnapshot: version, place) {
+            statistics.checks.count(.content)
+            statistics.coverage.features.insert(.snapshots)
+            let found: UInt64? = job.read.map { histories.value(of: $0) ?? .max }
+            if found != files[job.file] {
+                violate(.content, "snapshot v\(version) has \(words(files[job.file])) as f\(job.file), and a client read \(words(found))")
+            }
+        }
+        clients[index].snapshots.readsLeft -= 1
+        if clients[index].snapshots.readsLeft <= 0 { leaveSnapshot(index) }
+    }
+
+    /// A verifying client stays on its version.
+    mutating func leaveSnapshot(_ index: Int) {
+        guard clients[index].script == nil, clients[index].pinned != nil else { return }
+        clients[index].pinned = nil
+        leaveSession(index)
+    }
+
+    /// The versions of the snapshots that must be readable at the end.
+    mutating func keptSnapshots(of place: Int) -> [UInt64] {
+        guard filesystems[place].kind == .nfs, let list = newestReplica(of: place)?.namespace.snapshots else { return [] }
+        let takers = clients.indices.filter { clients[$0].plan.filesystem == place && !clients[$0].snapshots.kept.isEmpty }
+        for index in takers { checkKeptSnapshots(of: index, among: list) }
+        return takers.flatMap { clients[$0].snapshots.kept }.filter(list.contains).map(\.version.rawValue)
+    }
+}
