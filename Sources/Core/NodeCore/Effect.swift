@@ -88,6 +88,10 @@ package enum NodeNotice: Sendable, Hashable {
     case contentLost(FilesystemID, name: String, chunks: Int, files: Int)
     /// A change of this volume's regions waits for disk space on this node.
     case movePaused(name: String)
+    /// This node proposes to destroy `count` file systems in the trash, and names the first few.
+    case emptyingTrash(names: [String], count: Int, because: String)
+    /// The disk is low, and holds the chunks of a destroyed file system. The host collects them now, as for `atoll gc`.
+    case spaceNeeded
     /// The leave has been told; the node may stop.
     case left
     /// The cluster has let this node in, or has said that it still belongs.

@@ -165,6 +165,11 @@ final class EffectInterpreter: Sendable {
             logger.warning(
                 "a change of regions is paused: the disk is nearly full",
                 metadata: ["volume": "\(name)", "hint": "add a node to this region, free some space, or change the regions back"])
+        case .emptyingTrash(let names, let count, let reason):
+            logger.warning(
+                "destroying deleted file systems",
+                metadata: ["count": "\(count)", "names": "\(names.joined(separator: ", "))", "reason": "\(reason)"])
+        case .spaceNeeded: _ = data.collector.start(data, log: log.log)
         case .joined(let node): logger.notice("joined the cluster", metadata: ["as": "\(node)"])
         case .joinDelayed(let why): logger.notice("waiting to join the cluster", metadata: ["reason": "\(why)"])
         case .handedOver: onHandedOver()

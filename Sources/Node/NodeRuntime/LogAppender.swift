@@ -44,7 +44,7 @@ final class LogAppender: Sendable {
     /// Between two attempts on a full disk.
     private static let pause: DispatchTimeInterval = .milliseconds(250)
 
-    private let log: WriteAheadLog
+    let log: WriteAheadLog
     private let inFlightLimit: Int
     private let logger: Logger
     private let post: @Sendable (Event) -> Void

@@ -34,13 +34,15 @@ package struct TrashDisposal: Hashable, Sendable, XDRCodable {
         case expired = 2
         case lowDisk = 3
         case fullCatalog = 4
+        case fileLimit = 5
 
-        var text: String {
+        package var text: String {
             switch self {
-            case .requested: "an admin emptied the trash or ran `atoll gc`"
+            case .requested: "an admin removed it from the trash, directly or with `atoll gc`"
             case .expired: "its time in the trash ended"
             case .lowDisk: "a disk ran low"
             case .fullCatalog: "the cluster was near its limit of file systems"
+            case .fileLimit: "a node reached its limit of files"
             }
         }
     }

@@ -2,7 +2,7 @@ import Catalog
 import Membership
 import Primitives
 
-// Emptying the trash without a request: when its time ends, and when the space or the catalog's records are needed.
+// Emptying the trash without a request: when its time ends, and when the disk, the memory or the catalog's records are needed.
 
 extension NodeState {
     /// A disk is low with less than a tenth of its capacity free, and less than this many bytes.
@@ -10,13 +10,17 @@ extension NodeState {
 
     /// Runs every second.
     mutating func emptyTrashIfDue(into effects: inout [Effect]) {
-        let (isLeader, isLow) = (groups.with(.catalog, { $0.isLeader }) == true, isDiskLow)
-        guard isLeader || isLow, now.nanoseconds / 1_000_000_000 % 5 == 0, supports(.trash) else { return }
+        guard now.nanoseconds / 1_000_000_000 % 5 == 0, supports(.trash) else { return }
         let (trash, time) = (catalog.trash, civil)
-        if isLow, empty(trash.filter(storesContent), .lowDisk, into: &effects) { upkeep.hasten(to: now + .seconds(2)) }
-        guard isLeader else { return }
-        _ = empty(trash.filter { $0.deletion.map { $0.expires <= time } ?? false }, .expired, into: &effects)
-        _ = empty(trash.suffix(max(0, catalog.filesystems.count - CatalogLimits.filesystems / 10 * 9)), .fullCatalog, into: &effects)
+        if isDiskLow {
+            empty(trash.filter(storesContent), .lowDisk, into: &effects)
+            collectDestroyed(into: &effects)
+        }
+        guard !trash.isEmpty else { return }
+        empty(beyondFileLimit(trash), .fileLimit, into: &effects)
+        guard groups.with(.catalog, { $0.isLeader }) == true else { return }
+        empty(trash.filter { $0.deletion.map { $0.expires <= time } ?? false }, .expired, into: &effects)
+        empty(trash.suffix(max(0, catalog.filesystems.count - CatalogLimits.filesystems / 10 * 9)), .fullCatalog, into: &effects)
     }
 
     /// With a bucket the disk is a cache. It runs low only while uploads fail, and the trash does not free it.
@@ -29,11 +33,29 @@ extension NodeState {
         record.kind == .volume ? record.policy.scope.stores(settings.region) : record.plan.contains(settings.id)
     }
 
-    /// Returns whether there was anything to propose.
-    private mutating func empty(_ records: [FilesystemRecord], _ reason: TrashDisposal.Reason, into effects: inout [Effect]) -> Bool {
-        guard !records.isEmpty else { return false }
-        let ids = records.suffix(TrashDisposal.limit).map(\.id)
-        tellCatalog(.emptyTrash(TrashDisposal(ids, asOf: catalog.appliedIndex, reason: reason)), into: &effects)
-        return true
+    /// A periodic round would keep recently written chunks for the grace period, while writes fail.
+    private mutating func collectDestroyed(into effects: inout [Effect]) {
+        let destroyed = catalog.filesystems.keys { !$0.isStored && !$0.isEphemeral && storesContent(of: $0) }
+        if !Set(upkeep.collectedFor).isSuperset(of: destroyed) { effects.append(.publish(.spaceNeeded)) }
+        upkeep.collectedFor = destroyed
+    }
+
+    /// The trash does not count toward the limit on files. It may use what the limit leaves, most recently deleted first.
+    private func beyondFileLimit(_ trash: [FilesystemRecord]) -> [FilesystemRecord] {
+        var left = filesLeft()
+        return trash.filter { record in
+            let files = groups.with(record.group) { max($0.inodes, 1) - 1 } ?? 0
+            guard files <= left else { return true }
+            left -= files
+            return false
+        }
+    }
+
+    private mutating func empty(_ records: [FilesystemRecord], _ reason: TrashDisposal.Reason, into effects: inout [Effect]) {
+        guard !records.isEmpty else { return }
+        let chosen = records.suffix(TrashDisposal.limit)
+        effects.append(
+            .publish(.emptyingTrash(names: chosen.prefix(20).map { subject(of: $0) }, count: chosen.count, because: reason.text)))
+        tellCatalog(.emptyTrash(TrashDisposal(chosen.map(\.id), asOf: catalog.appliedIndex, reason: reason)), into: &effects)
     }
 }

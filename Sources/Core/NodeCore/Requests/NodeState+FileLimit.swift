@@ -11,10 +11,11 @@ extension NodeState {
     /// With more room than this, the count of the last second is used. Counting visits every replica and session.
     private static var exactBelow: UInt64 { 131_072 }
 
-    /// The files and directories in the live trees of this node's replicas, and those that its sessions have staged.
+    /// The files and directories in the live trees of this node's replicas, and those that its sessions have staged. The trash does
+    /// not count: it is emptied when its memory is needed.
     package var fileCount: UInt64 {
         var count: UInt64 = 0
-        for id in groups.keys { count += groups.with(id) { max($0.inodes, 1) - 1 } ?? 0 }
+        for id in groups.keys where withRecord(of: id, { $0.isActive }) != false { count += groups.with(id) { max($0.inodes, 1) - 1 } ?? 0 }
         for id in sessions.keys { count += sessions.with(id) { stagedFiles(of: $0) } ?? 0 }
         return count
     }
