@@ -139,6 +139,7 @@ docs-check:
 	./docs/tools/cli_reference.py --check "$(TESTED_ATOLL)"
 	./docs/tools/run_start.py "$(TESTED_ATOLL)"
 	./docs/tools/run_start.py "$(TESTED_ATOLL)" --page docs/guides/latency.md --timeout 900
+	./docs/tools/run_start.py "$(TESTED_ATOLL)" --page docs/guides/undo.md
 	./deploy/install-packages.sh python3-venv
 	./docs/tools/run_start.py "$(TESTED_ATOLL)" --page README.md --checkout . --unprivileged
 

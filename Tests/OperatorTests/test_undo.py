@@ -7,6 +7,7 @@ import os
 import shutil
 import subprocess
 import uuid
+from pathlib import Path
 
 import httpx
 import pytest
@@ -54,13 +55,13 @@ def writer_token(cluster, environment="main"):
 
 
 @contextlib.contextmanager
-def mounted(cluster, source, point):
-    point.mkdir()
-    cluster.cli("mount", source, point)
+def mounted(cluster, source, point, *options):
+    point.mkdir(exist_ok=True)
+    cluster.cli("mount", source, point, *options)
     try:
         yield point
     finally:
-        if cluster.cli("unmount", point, check=False).returncode != 0:
+        if f" {point} " in Path("/proc/mounts").read_text() and cluster.cli("unmount", point, check=False).returncode != 0:
             subprocess.run(["umount", "--lazy", point], check=False)
 
 
@@ -70,7 +71,7 @@ def test_a_volume_returns_with_its_versions_tags_and_regions(cluster):
     cluster.cli("volume", "put", name, "-", "/dir/file", "--force", input="two")
     before = request(cluster, "GET", f"/filesystems/{volume}").json()
     assert f"atoll volume undelete {volume}" in cluster.cli("volume", "delete", name, "--yes").stderr
-    assert "no such volume" in refusal(cluster, "volume", "ls", name)
+    assert f"atoll volume undelete {volume}" in refusal(cluster, "volume", "ls", name) and "in the trash" in cluster.cli("du").stderr
     assert volume in trash(cluster, "volume", node=cluster.nodes[1]) and volume not in trash(cluster, "nfs")
     assert volume not in cluster.cli("app", "list", "--json").stdout + cluster.cli("volume", "list").stdout
 
@@ -203,3 +204,71 @@ def test_a_mount_fails_in_the_trash_and_works_after_an_undelete(cluster, kind, t
         assert (mount / "dir/file").read_text() == "one"
         (mount / "dir/file").write_text("two")
     assert read(cluster, kind, name) == "two"
+
+
+@needs_fuse
+def test_an_exclusive_mount_that_ends_in_the_trash_loses_nothing_and_blocks_nobody(cluster, tmp_path):
+    name, _ = create(cluster, "volume")
+    point, options = tmp_path / "mount", ["--exclusive", "--commit-every", 0]
+    with mounted(cluster, f"volume/{name}", point, *options):
+        with (point / "synced").open("w") as file:
+            file.write("precious")
+            file.flush()
+            os.fsync(file)
+        cluster.cli("volume", "delete", name, "--yes")
+        assert "cannot be recovered" not in refusal(cluster, "unmount", point)
+    assert "still claimed" in cluster.cli("volume", "undelete", name).stderr
+    with mounted(cluster, f"volume/{name}", point, *options):
+        assert (point / "synced").read_text() == "precious"
+        cluster.cli("volume", "commit", point)
+        cluster.cli("volume", "delete", name, "--yes")
+    assert cluster.cli("volume", "undelete", name).stderr == ""
+    cluster.cli("volume", "put", name, "-", "/new", input="new")
+
+
+@needs_fuse
+def test_run_mounts_a_snapshot_beside_its_file_system(cluster, tmp_path):
+    name, _ = create(cluster, "nfs")
+    cluster.cli("nfs", "snapshot", "create", name, "before")
+    cluster.cli("nfs", "rm", name, "/dir", "-r")
+    assert "nfs snapshot delete" in refusal(cluster, "nfs", "delete", f"{name}@before", "--yes", code=2)
+    old, new = tmp_path / "old", tmp_path / "new"
+    cluster.cli("run", "--mount", f"nfs/{name}@before:{old}", "--mount", f"nfs/{name}:{new}", "--", "cp", "-a", old / "dir", new)
+    assert read(cluster, "nfs", name) == "one"
+
+
+def test_the_trash_gives_way_to_the_limit_on_files(deploy, tmp_path):
+    cluster = deploy()
+    cluster.nodes[0].config["limits"] = {"files": 1_000}
+    cluster.start()
+    for number in range(400):
+        (tmp_path / str(number)).touch()
+    deleted = []
+    for _ in range(4):
+        deleted.append(create(cluster, "volume")[1])
+        cluster.cli("volume", "put", deleted[-1], tmp_path, "/many")
+        cluster.cli("volume", "delete", deleted[-1], "--yes")
+    wait_for(lambda: deleted[0] not in trash(cluster, "volume"))
+    assert deleted[-1] in trash(cluster, "volume") and "limit of files" in cluster.nodes[0].log
+
+
+@needs_fuse
+def test_a_full_disk_gets_the_space_of_the_trash_back(deploy, tmp_path):
+    cluster = deploy()
+    data = cluster.nodes[0].directory / "data"
+    data.mkdir()
+    subprocess.run(["mount", "-t", "tmpfs", "-o", "size=192m", "none", data], check=True)
+    try:
+        cluster.nodes[0].config["limits"] = {"disk_reserve_bytes": 64 << 20}
+        (old, _), (new, _) = create(cluster.start(), "volume"), create(cluster, "volume")
+        for name in [old, new]:
+            (tmp_path / name).write_bytes(os.urandom(70 << 20))
+        cluster.cli("volume", "put", old, tmp_path / old, "/large")
+        cluster.cli("volume", "delete", old, "--yes")
+        assert "full" in refusal(cluster, "volume", "put", new, tmp_path / new, "/large")
+        wait_for(lambda: "garbage collection ended" in cluster.nodes[0].log)
+        cluster.cli("volume", "put", new, tmp_path / new, "/large")
+        assert "a disk ran low" in refusal(cluster, "volume", "undelete", old)
+    finally:
+        cluster.kill()
+        subprocess.run(["umount", data], check=True)

@@ -103,3 +103,8 @@ package enum Base62 {
         return (UInt64(truncatingIfNeeded: value >> 64), UInt64(truncatingIfNeeded: value))
     }
 }
+
+extension FilesystemID {
+    /// Ends the hint of every error that says that this file system is in the trash. Clients recognise that state by it.
+    package var undeleteHint: String { "`atoll \(kind.word) undelete \(self)` restores it" }
+}

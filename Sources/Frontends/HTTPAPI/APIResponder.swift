@@ -118,7 +118,9 @@ struct APIResponder: Sendable {
             await RequestAudit.current?.matched(route, parameters, by: principal)
             let request = try admitted.get()
             guard let principal else { return Self.unauthorized(request) }
-            if route.access == .admin, !principal.isAdmin { throw Principal.denied(request.method.rawValue, String(path.prefix(200))) }
+            if route.access == .admin, !principal.isAdmin {
+                throw Principal.denied(request.method.rawValue, String(path.prefix(200)), hint: "use an admin token")
+            }
             let time = try RequestTime(of: request, arrivedAt: started)
             if let refusal = time.refusal(of: request.method.rawValue) { return refusal }
             if request.method != .get, request.method != .head { try time.pauses.admit(request.method.rawValue) }

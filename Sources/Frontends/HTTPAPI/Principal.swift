@@ -47,10 +47,8 @@ enum Principal: Sendable {
         }
     }
 
-    static func denied(_ operation: String, _ object: String) -> FileFailure {
-        FileFailure(
-            .permissionDenied, operation: operation, object: object, cause: "the token does not allow it",
-            hint: "use a token whose scope covers it")
+    static func denied(_ operation: String, _ object: String, hint: String = "use a token whose scope covers it") -> FileFailure {
+        FileFailure(.permissionDenied, operation: operation, object: object, cause: "the token does not allow it", hint: hint)
     }
 }
 

@@ -36,7 +36,8 @@ struct GroupExamination {
         if out.isEmpty { out = [Finding(.good, "groups", "\(replicas.count)/\(replicas.count) Raft groups have a leader; replicas agree")] }
         let available = filesystems.values.filter { !unavailable.contains($0.group) }.sorted { $0.group < $1.group }
         if !lists.isEmpty, replicas.keys.contains(where: { $0.rawValue != 0 && filesystems[$0] == nil }) {
-            out.append(Finding(.note, "content", "not checked for file systems that are being deleted, or that this token cannot read"))
+            out.append(
+                Finding(.note, "content", "not checked for file systems that are deleted or in the trash, or that this token cannot read"))
         }
         let regions = await cluster.ask(Array(reporting.prefix(1)), within: .seconds(6)) { client in try await client.nodes() }
         if let nodes = regions.first?.answer { out += available.compactMap { Self.storage(of: $0, among: nodes) } }

@@ -13,6 +13,7 @@ extension FilesystemVerb {
     ) async throws {
         try await run { connection in
             let found = try await find(source, connection)
+            let snapshot: String? = if case .tag(let name)? = version, kind == .nfs { name } else { nil }
             let version = try await connection.client.resolve(optional: version, in: found.id)
             var new = NewFilesystem(
                 kind: to, name: name, environment: target.environment, region: home.map { RegionID($0) } ?? found.region,
@@ -26,7 +27,7 @@ extension FilesystemVerb {
             }
             let kept = try await confirmedRetention(retention, of: report, connection)
             guard !json else { return Show.json { report.write(to: &$0) } }
-            let what = version.map { " at \($0)" } ?? ""
+            let what = version.map { " at \(snapshot ?? $0.description)" } ?? ""
             Terminal.line("Cloned \(kind.noun) '\(source)'\(what) into \(to.noun) '\(name)' (\(report.id)).")
             Terminal.line("It is stored in \(report.location): \(report.durability).")
             if to == .volume { showRetention(kept) }

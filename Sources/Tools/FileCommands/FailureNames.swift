@@ -41,7 +41,10 @@ package struct FailureNames: Sendable {
         for known in [" in \(filesystem.kind.noun) '\(name)'", " in \(filesystem)"] where object.hasSuffix(known) {
             object.removeLast(known.count)
         }
-        if object.hasPrefix("/") {
+        // An admin route names itself when it refuses a token.
+        if failure.code == .permissionDenied, object.hasPrefix("/v1/filesystems/\(filesystem)/") {
+            told.object = label
+        } else if object.hasPrefix("/") {
             told.object = "\(label):\(object)"
         } else if let path {
             told.object = shown(path)

@@ -28,7 +28,13 @@ package struct SpaceListing: Sendable {
     /// Prints all rows, and then fails if a file system could not be measured, as du(1) does.
     package func show(_ name: FilesystemName?, json: Bool) async throws {
         let rows: [Row] = try await Connection.run(target.cluster, .region(target.region), limit: target.limit, Self.operation) {
-            await Self.measure(try await $0.client.select(name, target, allEnvironments: allEnvironments, Self.operation), $0.client)
+            let chosen = try await $0.client.select(name, target, allEnvironments: allEnvironments, Self.operation)
+            let trash = name == nil ? try? await $0.client.trash(kind: nil, environment: allEnvironments ? nil : target.environment) : nil
+            if let count = trash?.count, count > 0 {
+                let subject = count == 1 ? "1 deleted file system" : "\(count) deleted file systems"
+                Terminal.error("Not counted: \(subject) in the trash. `list --deleted` shows the trash, and `atoll gc` frees its space.")
+            }
+            return await Self.measure(chosen, $0.client)
         }
         var total = FilesystemSpace(files: 0, liveBytes: 0, historyBytes: 0, deduplicatedBytes: 0, quota: Quota(bytes: nil, files: nil))
         for space in rows.compactMap(\.space) {

@@ -22,7 +22,7 @@ struct LastCommit {
                 try await commits.end { Terminal.error(MountRun.writeWarning + Terminal.escaped($0.description)) }
             }
         } catch { throw await fail(error) }
-        do throws(FileFailure) { try await attachment.claim?.release(through: endpoint.nodes.candidates) } catch {
+        do throws(FileFailure) { try await attachment.claim?.release(through: endpoint.nodes.candidates, open: endpoint.link) } catch {
             let cause = "its changes are committed, but it is still the exclusive writer of \(source): \(error.cause)"
             record.failed(cause, as: .stillWriter)
             // The next mount or unmount here finds the claim through the journal.
@@ -49,7 +49,7 @@ struct LastCommit {
         record.failed((failure?.description ?? "\(error)") + loss, as: ending)
         await endpoint.leaveJournal(hasUnsent: commits.hasUnsentChanges)
         if isFinal || isSetAside {
-            try? await attachment.claim?.release(through: endpoint.nodes.candidates)
+            try? await attachment.claim?.release(through: endpoint.nodes.candidates, open: endpoint.link)
             attachment.journal?.remove()
         }
         await endpoint.end(closes: isSetAside)

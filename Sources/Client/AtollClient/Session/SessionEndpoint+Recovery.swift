@@ -127,12 +127,12 @@ extension SessionEndpoint {
         delegate.log(failure.description)
     }
 
-    /// Whether a node confirms that the file system no longer exists.
+    /// Whether a node confirms that the file system no longer exists, not even in the trash.
     package func isDeleted() async -> Bool {
-        if state.withLock({ $0.end?.code == .stale }) { return true }
+        if let end = state.withLock({ $0.end }), end.code == .stale, end.hint != filesystem.undeleteHint { return true }
         let node = link.node
         do throws(FileFailure) { await node.close(try await node.open(filesystem, options: options, within: .seconds(5))) } catch {
-            return [.notFound, .stale].contains(error.code) && error.operation == "open session"
+            return [.notFound, .stale].contains(error.code) && error.operation == "open session" && error.hint != filesystem.undeleteHint
         }
         return false
     }

@@ -31,14 +31,19 @@ extension CatalogState {
             if let deletion = record.deletion {
                 throw CatalogError(
                     .notFound, operation, id.description, "it was deleted at \(deletion.at.utcText) by \(deletion.by)",
-                    hint: "`atoll \(id.kind.word) undelete \(id)` restores it")
+                    hint: id.undeleteHint)
             }
             return record
         case .name(let name, let kind, let environment):
             if let kind { try CatalogName.check(kind, name, operation) }
             try requireEnvironment(environment, operation)
             guard let id = names[NameKey(environment: environment, name: name)], let record = filesystems[id] else {
-                throw missing(selector, operation)
+                let error = missing(selector, operation)
+                let deleted = trash.first { $0.name == name && $0.environment == environment && $0.kind == kind ?? $0.kind }
+                guard let deleted, let time = deleted.deletion?.at else { throw error }
+                throw CatalogError(
+                    .notFound, operation, error.object, error.cause,
+                    hint: "one was deleted at \(time.utcText), and \(deleted.id.undeleteHint)")
             }
             if let kind, record.kind != kind { throw wrongKind(record, selector, operation, wanted: kind) }
             return record

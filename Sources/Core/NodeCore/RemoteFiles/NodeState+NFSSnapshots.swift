@@ -36,7 +36,7 @@ extension NodeState {
             throw .failure(
                 FileFailure(
                     .invalid, operation: "open session", object: filesystem.description,
-                    cause: "it has no snapshot with version \(version)",
+                    cause: "it has no snapshot with version \(version.rawValue)",
                     hint: "see `atoll nfs snapshot list`"))
         }
     }

@@ -277,7 +277,8 @@ extension NodeState {
                 FileFailure(
                     .stale, operation: operation.name, object: operation.object,
                     cause: "the \(session.filesystem.kind.noun) has been deleted",
-                    hint: "open a new session if it was recreated with the same name"))
+                    hint: session.isDeleted ? "open a new session if it was recreated with the same name" : session.filesystem.undeleteHint)
+            )
         }
         guard !session.isDeleted else { throw deleted() }
         // Requests that wait for others end at once. Any other request in flight finishes, because the session may be used again.

@@ -58,7 +58,11 @@ extension APIRoutes {
                 let record = try await record(request, write: true)
                 try Self.require(record.environment, write: true, request)
                 let isPermanent = try request.flag("permanent")
-                guard !isPermanent || request.principal.isAdmin else { throw Principal.denied("delete permanently", record.id.description) }
+                guard !isPermanent || request.principal.isAdmin else {
+                    throw FileFailure(
+                        .permissionDenied, operation: "delete", object: record.id.description,
+                        cause: "only an admin token can skip the trash", hint: "delete it without `permanent`")
+                }
                 if isPermanent { RequestAudit.current?.note(detail: "permanent") }
                 _ = try await releaseName(
                     isPermanent ? .deleteFilesystem(.id(record.id), allowMissing: false) : .trashFilesystem(record.id), request)

@@ -2,6 +2,7 @@ import APIClient
 package import APISchema
 import Console
 import FileAPI
+import FileService
 package import LocalCluster
 import Primitives
 
@@ -36,7 +37,8 @@ extension FilesystemVerb {
         }
         Terminal.line("Deleted \(subject).")
         guard !permanently, let expiry = await trashed(report.id, connection)?.trashed?.expires else { return }
-        Terminal.error("It stays in the trash until \(expiry.tableText). To restore it, run `atoll \(kind.word) undelete \(report.id)`.")
+        Terminal.error("It stays in the trash until \(expiry.tableText), unless `atoll gc` runs or a node needs its space.")
+        Terminal.error("\(report.id.undeleteHint).")
     }
 
     private func trashed(_ id: FilesystemID?, _ connection: Connection) async -> FilesystemReport? {
@@ -52,9 +54,18 @@ extension FilesystemVerb {
                 guard error.code == .exists else { throw error }
                 throw CommandFailure(operation, "'\(name)'", error.cause, hint: "add --as NEW-NAME, or rename that one first")
             }
+            if kind == .volume { await warnOfClaim(on: report, connection) }
             guard !json else { return Show.json { report.write(to: &$0) } }
             Terminal.line("Restored \(kind.noun) '\(report.label)' (\(report.id)) in environment '\(report.environment)'.")
         }
+    }
+
+    /// A mount that ended while the volume was deleted may have been unable to release its claim.
+    private func warnOfClaim(on volume: FilesystemReport, _ connection: Connection) async {
+        let value = try? await session(volume, connection, readOnly: true) { try await $0.perform(.sessionStatus).value }
+        guard case .session(let status)? = value, let writer = status.writer else { return }
+        let advice = "if that mount is gone and cannot be mounted again, mount with --exclusive --take-over"
+        Terminal.error(Terminal.escaped("warning: '\(volume.label)' is still claimed by \(writer.name); \(advice)"))
     }
 
     private func deletedID(_ name: String, _ connection: Connection) async throws -> FilesystemID {

@@ -10,7 +10,7 @@ extension FilesystemVerb {
     package func takeSnapshot(of name: String, named: String?, json: Bool) async throws {
         let snapshot = try await onFilesystem(name) { try await $0.takeSnapshot(of: $1, named: named) }
         guard !json else { return Show.json { snapshot.write(to: &$0) } }
-        Terminal.line("Took snapshot '\(snapshot.name)' of '\(name)': \(snapshot.files) files, \(Show.bytes(snapshot.bytes)).")
+        Terminal.line("Took snapshot '\(snapshot.name)' of '\(name)' (\(Show.bytes(snapshot.bytes))).")
         Terminal.line("To read it, name it as \(name)@\(snapshot.name) in `ls`, `get`, `clone` or `mount`.")
     }
 

@@ -51,7 +51,7 @@ package enum GarbageCollection {
             if !destroyed.isEmpty { Terminal.error(Terminal.escaped("Emptied the trash: \(names)\(more) can no longer be undeleted.")) }
             return destroyed
         // An older node has no trash, and the collection itself reports a refused token.
-        case .failure(let failure)? where failure.code == .notSupported || failure.isAboutToken: break
+        case .failure(let failure)? where failure.code == .notSupported || failure.code == .permissionDenied: break
         case .failure(let failure)?: Terminal.error(Terminal.escaped("warning: the trash may not have been emptied: \(failure.cause)"))
         case nil: if !live.isEmpty { Terminal.error("warning: the trash may not have been emptied: the node did not answer") }
         }

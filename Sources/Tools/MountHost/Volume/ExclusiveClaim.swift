@@ -23,14 +23,19 @@ struct ExclusiveClaim: Sendable {
         return (ExclusiveClaim(volume: volume, number: writer.claim), status.latest)
     }
 
-    /// Tries up to three of the nodes. A claim that has been taken over, or whose volume is deleted, needs no release.
-    func release(through nodes: [any SessionNode]) async throws(FileFailure) {
+    /// Tries up to three of the nodes. A claim that has been taken over, or whose volume is destroyed, needs no release.
+    /// A volume in the trash keeps its claim, and only a session that is already `open` can release that.
+    func release(through nodes: [any SessionNode], open: SessionEndpoint.Link? = nil) async throws(FileFailure) {
         var failure: FileFailure?
         for node in nodes.prefix(3) {
             do throws(FileFailure) {
                 _ = try await Self.send(.release(claim: number), about: volume, to: node)
                 return
             } catch {
+                if let open, error.hint == volume.undeleteHint {
+                    let release = FileOperation.resume(.changeWriter(.release(claim: number)))
+                    _ = try? await open.node.perform(release, session: open.session, payload: nil, within: Self.bound)
+                }
                 if error.code == .notFound || error.code == .stale { return }
                 failure = failure ?? error
                 // The other nodes would wait for the same majority.

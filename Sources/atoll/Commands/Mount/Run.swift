@@ -58,7 +58,7 @@ struct Run: AsyncParsableCommand {
                 throw ValidationError("--mount: \(other.path) is below \(one.path)")
             }
         }
-        guard Set(mount.map(\.name.name)).count == mount.count else {
+        guard Set(mount.map { $0.isVolume ? $0.name.name : $0.source }).count == mount.count else {
             throw ValidationError("--mount: a file system can be mounted only once")
         }
         guard locks.words.isEmpty || mount.contains(where: \.isVolume) else {

@@ -23,7 +23,13 @@ extension FilesystemName {
 extension FilesystemCommandGroup {
     static var nameHelp: ArgumentHelp { "\(kind == .nfs ? "Network file system" : "Volume"), as NAME or \(kind.word)/NAME." }
 
-    static func name(_ text: String) throws -> String { try FilesystemName.unversioned(text).expecting(kind).name }
+    static func name(_ text: String) throws -> String {
+        // Without the snapshot, `rm` and `delete` would destroy live data, so this must not advise omitting it.
+        guard kind == .volume || FilesystemName(text).version == nil else {
+            throw ValidationError("this command cannot act on a snapshot; `atoll nfs snapshot delete NAME SNAPSHOT` deletes one")
+        }
+        return try FilesystemName.unversioned(text).expecting(kind).name
+    }
 
     static var versionedHelp: ArgumentHelp {
         kind == .nfs ? "Network file system, as NAME or nfs/NAME[@SNAPSHOT]." : "Volume, as NAME or volume/NAME[@VERSION]."
