@@ -140,6 +140,7 @@ import Testing
         for next in stride(from: step, through: size, by: step) {
             for file in 0..<UInt64(files) {
                 let content = ContentCache.Content(node: file, state: 0)
+                #expect(cache.admit(content, next - step..<next, size: size))
                 while case .missing(let request) = cache.find(content, next - step..<next) { answer(request) }
                 for request in cache.missing(content, next..<min(size, next + window), size: size, of: file) { answer(request) }
             }
@@ -155,7 +156,7 @@ import Testing
         let piece = ByteBuffer(repeating: 1, count: ContentCache.run * ContentCache.block)
         for node in 0..<200 as Range<UInt64> {
             let content = ContentCache.Content(node: node, state: 0)
-            for request in cache.missing(content, 0..<1, size: piece.readableBytes, of: node) { cache.end(request, piece) }
+            if case .missing(let request) = cache.find(content, 0..<piece.readableBytes) { cache.end(request, piece) }
             #expect(cache.bytes <= ContentCache.limit)
         }
         guard case .here = cache.find(ContentCache.Content(node: 199, state: 0), 0..<100) else {

@@ -38,8 +38,9 @@ package struct MountOptions: Sendable {
     /// has a time of its own.
     var closingPatience = Duration.seconds(2)
 
-    /// Bytes that the kernel reads ahead, and around a page fault. A volume is near, so unused bytes cost little there.
-    package var kernelReadahead: Int { kind == .volume ? 2 << 20 : 1 << 20 }
+    /// Bytes that the kernel reads ahead, and around a page fault. The mount cannot see whether they are used, so this is only twice
+    /// Linux's default for a disk.
+    package var kernelReadahead: Int { 256 << 10 }
 
     /// `group`, if the mount may give it to objects. That needs root.
     var storedGroup: UInt32? { allowsOthers ? group : nil }

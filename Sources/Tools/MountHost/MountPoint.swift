@@ -99,8 +99,8 @@ package struct MountPoint: Sendable {
         return errno == ENOTCONN || errno == ECONNABORTED
     }
 
-    /// How far the kernel reads ahead in files that are read in order: by itself it makes eight requests of what can be one. Only
-    /// root may say so; without it the mount is slower.
+    /// How far the kernel reads ahead in files that are read in order: by default 128 KiB. Only root may raise that; without it
+    /// the mount is slower.
     func readAhead(kibibytes: Int) {
         guard let device = mounted?.device else { return }
         let file = open("/sys/class/bdi/\(device)/read_ahead_kb", O_WRONLY | O_CLOEXEC)

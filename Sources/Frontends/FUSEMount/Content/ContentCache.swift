@@ -1,3 +1,4 @@
+import FileAPI
 import NIOCore
 import Primitives
 import Synchronization
@@ -63,6 +64,7 @@ final class ContentCache: Sendable {
         var coming = 0
         /// Counts answers: what was used since which one.
         var clock: UInt64 = 0
+        var credit = PrefetchCredit(initial: Int(ReadAhead.standard), limit: ContentCache.aheadLimit)
     }
     private let state = Mutex(State())
 
@@ -74,7 +76,26 @@ final class ContentCache: Sendable {
             }
             // Under one lock: after an eviction, `find` would begin a request that no caller ends.
             guard isHere, case .here(let pieces) = Self.find(content, range, false, in: &state) else { return nil }
+            state.credit.earn(hit: range.count)
             return pieces
+        }
+    }
+
+    /// Accounts for a read of a file of `size` bytes. Returns false if the credit does not cover rounding it to whole blocks: the caller
+    /// then fetches exactly that range, and nothing is cached.
+    func admit(_ content: Content, _ wanted: Range<Int>, size: Int) -> Bool {
+        let range = wanted.clamped(to: 0..<max(size, wanted.lowerBound))
+        return state.withLock { state in
+            var (missed, rounding) = (0, 0)
+            for start in stride(from: range.lowerBound / Self.block * Self.block, to: range.upperBound, by: Self.block)
+            where state.blocks[Place(content: content, index: start / Self.block)] == nil {
+                let block = start..<max(start, min(start + Self.block, size))
+                let needed = range.clamped(to: block).count
+                (missed, rounding) = (missed + needed, rounding + block.count - needed)
+            }
+            let isAdmitted = state.credit.spend(rounding)
+            state.credit.earn(hit: isAdmitted ? range.count - missed : 0, missed: missed)
+            return isAdmitted
         }
     }
 
@@ -108,7 +129,8 @@ final class ContentCache: Sendable {
     }
 
     /// What has to be asked for so that all of a range is on its way: by whole runs, as far as a file of that size has them, so
-    /// that there are few requests. Where several open files are read in order, each gets its share of the range only.
+    /// that there are few requests. Where several open files are read in order, each gets its share of the range only. The
+    /// credit may cut it shorter still.
     func missing(_ content: Content, _ wanted: Range<Int>, size: Int, of open: UInt64) -> [Request] {
         state.withLock { state in
             guard !wanted.isEmpty, wanted.lowerBound < size else {
@@ -123,7 +145,11 @@ final class ContentCache: Sendable {
                 guard state.coming < Self.comingLimit else { return nil }
                 let blocks = max(first, begin)..<max(first, begin, min(first + Self.run, end))
                 guard let missing = blocks.first(where: { state.blocks[Place(content: content, index: $0)] == nil }) else { return nil }
-                return state.ask(content, missing..<blocks.upperBound)
+                let affordable = (missing..<blocks.upperBound).prefix(state.credit.bytes / Self.block)
+                guard !affordable.isEmpty else { return nil }
+                let request = state.ask(content, affordable)
+                _ = state.credit.spend(min(Int(request.length), size - Int(request.offset)))
+                return request
             }
         }
     }

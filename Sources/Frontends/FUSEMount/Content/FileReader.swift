@@ -99,6 +99,10 @@ final class FileReader: Sendable {
         if reading.followsWrites { try await writer.drain(reading.number) }
         guard let content = reading.content else { return [try await fetch(reading, offset, length)] }
         let range = Int(offset)..<Int(offset) + Int(length)
+        guard contents.admit(content, range, size: reading.size) else {
+            readAhead(reading, content)
+            return [try await fetch(reading, offset, length)]
+        }
         var found = contents.find(content, range)
         readAhead(reading, content)
         while true {

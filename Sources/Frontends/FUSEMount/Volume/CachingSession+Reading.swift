@@ -12,7 +12,7 @@ extension CachingSession {
     /// Larger directories are not listed for lookups, and not prefetched.
     private static let listedLimit: UInt64 = 120_000
     private static let prefetchedLimit: UInt64 = 512
-    private static let prefetchBytes = 2 << 20
+    static let prefetchBytes = 2 << 20
     /// How many directories may be read side by side and still count as read in sequence.
     private static let readDirectoryLimit = 4
 
@@ -104,7 +104,9 @@ extension CachingSession {
             guard let file = state.files[handle], file.real == nil, !file.isLost else { return nil }
             if let content = state.queue.content(of: file.inode) { return (file.inode, content) }
             guard !file.writes, state.cache[file.inode]?.isSmallFile == true else { return nil }
-            return (file.inode, state.cache.takeContent(of: file.inode, upTo: end))
+            let content = state.cache.takeContent(of: file.inode, upTo: end)
+            if content == nil { state.credit.earn(missed: Int(length)) } else { state.credit.earn(hit: Int(length)) }
+            return (file.inode, content)
         }
         guard let found else { return nil }
         var (content, outcome) = (found.content, FileOutcome(value: .done, cost: OperationCost()))
@@ -149,11 +151,13 @@ extension CachingSession {
             return [inode]
         }
         guard let entries = state.cache[directory]?.size, entries <= prefetchedLimit else { return [inode] }
-        let unread = state.cache.unreadFiles(in: directory)
+        // Sorting the directory is worth it only if the credit covers a few files like this one.
+        guard state.credit.bytes >= min(4 * max(Int(state.cache[inode]?.size ?? 0), 4_096), prefetchBytes) else { return [inode] }
+        let unread = state.cache.unreadFiles(beside: inode, in: directory)
         var (files, bytes) = ([inode], 0)
         for file in unread.filter({ $0.inode > inode }) + unread.filter({ $0.inode < inode }) {
             bytes += file.size
-            guard bytes <= prefetchBytes else { break }
+            guard bytes <= prefetchBytes, state.credit.spend(file.size) else { break }
             files.append(file.inode)
         }
         return files

@@ -42,6 +42,8 @@ package final class CachingSession: MountableSession {
         var listing: Set<InodeID> = []
         /// The directories of the latest reads that missed the cache.
         var readDirectories: [InodeID] = []
+        /// For the neighbours of small files.
+        var credit = PrefetchCredit(initial: CachingSession.prefetchBytes, limit: 2 * CachingSession.prefetchBytes)
 
         var sender = Sender()
     }

@@ -22,6 +22,8 @@ struct SnapshotCache {
         var attributes: FileAttributes
         /// The directory in which it was last seen.
         var directory: InodeID?
+        /// The kernel has received all of its content, and probably still has it.
+        var wasRead = false
     }
 
     private struct Directory {
@@ -79,12 +81,15 @@ struct SnapshotCache {
 
     mutating func resetMisses(in directory: InodeID) { directories[directory]?.misses = 0 }
 
-    /// The small files of a directory whose content is not cached, in order of creation.
-    func unreadFiles(in directory: InodeID) -> [(inode: InodeID, size: Int)] {
-        let files = (directories[directory]?.names ?? [:]).values.compactMap { name -> (inode: InodeID, size: Int)? in
-            guard case .object(let inode) = name, contents[inode] == nil, let found = self[inode], found.isSmallFile, found.size > 0
-            else { return nil }
-            return (inode, Int(found.size))
+    /// The small files of a directory that neither this cache nor the kernel has, in order of creation. If the kernel requests `wanted`
+    /// for the second time, it has evicted the others too.
+    mutating func unreadFiles(beside wanted: InodeID, in directory: InodeID) -> [(inode: InodeID, size: Int)] {
+        let wasEvicted = objects[wanted]?.wasRead == true
+        var files: [(inode: InodeID, size: Int)] = []
+        for case .object(let inode) in (directories[directory]?.names ?? [:]).values where contents[inode] == nil {
+            if wasEvicted { objects[inode]?.wasRead = false }
+            guard let found = objects[inode], !found.wasRead, found.attributes.isSmallFile, found.attributes.size > 0 else { continue }
+            files.append((inode, Int(found.attributes.size)))
         }
         return files.sorted { $0.inode < $1.inode }
     }
@@ -92,7 +97,9 @@ struct SnapshotCache {
     /// Content that is read to its end is evicted, since the kernel then has it.
     mutating func takeContent(of inode: InodeID, upTo end: UInt64) -> ByteBuffer? {
         guard let bytes = contents[inode] else { return nil }
-        if end >= bytes.readableBytes { dropContent(of: inode) }
+        guard end >= bytes.readableBytes else { return bytes }
+        dropContent(of: inode)
+        objects[inode]?.wasRead = true
         return bytes
     }
 
