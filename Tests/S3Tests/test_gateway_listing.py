@@ -40,6 +40,36 @@ def test_random_listings(bucket):
             assert found == model(keys, prefix, delimiter, marker), options
 
 
+def test_a_large_directory_is_listed_exactly_after_each_change(bucket, kind, tmp_path):
+    """Its sorted names are cached and patched. The changes come from other nodes, and one of them splits a page of names."""
+    keys = {f"key{number:04}" for number in range(1_100)}
+    added = {f"key0500-{number:03}" for number in range(700)}
+
+    def upload(names):
+        directory = tmp_path / str(len(names))
+        directory.mkdir()
+        for name in names:
+            (directory / name).touch()
+        bucket.gateway.cluster.cli(kind, "put", bucket.name, directory, "/", "--force")
+
+    def check(prefix):
+        page = bucket.list_objects_v2(Prefix=prefix, Delimiter="/", MaxKeys=20)
+        found = [(entry["Key"], "Key") for entry in page.get("Contents", [])]
+        found += [(entry["Prefix"], "Prefix") for entry in page.get("CommonPrefixes", [])]
+        assert sorted(found) == model(keys, prefix, "/", "")[:20], prefix
+
+    upload(keys)
+    check("")
+    upload(added)
+    keys |= added
+    for node, (removed, created) in enumerate([("key0000", "a"), ("key0500-699", "z"), ("key0001", "key0001/below"), ("z", "key0511.")]):
+        bucket.via(node).delete_object(Key=removed)
+        bucket.via(node).put(created)
+        keys ^= {removed, created}
+        for prefix in ["", "key0500-5", "key0500-69", "key051", "key109", "z"]:
+            check(prefix)
+
+
 @pytest.mark.long(kind="volume")
 def test_delimiter_that_spans_a_slash(bucket):
     for key in ["a/b1", "a/b2", "a/c"]:

@@ -70,7 +70,7 @@ struct KeyWalk {
             items.append(Item(key: base, path: directory.path))
         }
         let names = try await directories.names(in: attributes, tree)
-        for name in names[start(in: names, below: base)...] {
+        for name in names.from({ isWanted(base + $0.bytes) }) {
             let key = base + name.bytes
             guard items.count < limit, key.starts(with: filter.prefix) else { return }
             guard key.count <= ObjectKey.lengthLimit else { continue }
@@ -86,21 +86,15 @@ struct KeyWalk {
     }
 
     /// Whether a link leads to the kind of object that its name stands for.
-    private func exists(_ name: SortedDirectories.Name, in directory: KeyDirectory) async throws -> Bool {
+    private func exists(_ name: SortedNames.Name, in directory: KeyDirectory) async throws -> Bool {
         guard name.isLink else { return true }
         if name.bytes.last == .slash { return try await directory.child(name.bytes.dropLast(), in: tree) != nil }
         return try await tree.stat(directory.path.appending(name.bytes))?.type == .file
     }
 
-    /// The first name that can have a wanted key, by binary search.
-    private func start(in names: [SortedDirectories.Name], below base: [UInt8]) -> Int {
-        var (low, high) = (0, names.count)
-        while low < high {
-            let middle = (low + high) / 2
-            let key = base + names[middle].bytes
-            let passesMarker = marker.lexicographicallyPrecedes(key) || (key.last == .slash && marker.starts(with: key))
-            if passesMarker, !key.lexicographicallyPrecedes(filter.prefix) { high = middle } else { low = middle + 1 }
-        }
-        return low
+    /// Whether the name, or a key below it, is past both the marker and the start of the prefix.
+    private func isWanted(_ key: [UInt8]) -> Bool {
+        let passesMarker = marker.lexicographicallyPrecedes(key) || (key.last == .slash && marker.starts(with: key))
+        return passesMarker && !key.lexicographicallyPrecedes(filter.prefix)
     }
 }

@@ -152,6 +152,16 @@ struct Tree: Sendable {
         return found
     }
 
+    /// Nil unless this node has a current replica. The session must have no staged changes.
+    func state(of directory: FileAttributes) async throws -> (any DirectoryState)? {
+        var version: VersionID?
+        if bucket.kind == .volume {
+            guard case .session(let status) = try await session.perform(.sessionStatus).value else { return nil }
+            version = status.version
+        }
+        return await (service as? any DirectoryService)?.state(of: directory, in: bucket, at: version)
+    }
+
     func entries(of directory: FilePath) async throws -> [FileEntry] { try await entries(of: directory) { $0 } }
 
     /// Idempotent.
