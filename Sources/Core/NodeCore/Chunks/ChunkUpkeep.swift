@@ -42,9 +42,6 @@ struct ChunkUpkeep {
         case sweeping
     }
 
-    /// The destroyed file systems for which a low disk has already caused a collection.
-    var collectedFor: [FilesystemID] = []
-
     /// A part of the walk.
     struct Scan {
         /// Of the group whose marking ends with this scan.

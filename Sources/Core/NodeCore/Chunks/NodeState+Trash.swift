@@ -12,11 +12,8 @@ extension NodeState {
     mutating func emptyTrashIfDue(into effects: inout [Effect]) {
         guard now.nanoseconds / 1_000_000_000 % 5 == 0, supports(.trash) else { return }
         let (trash, time) = (catalog.trash, civil)
-        if isDiskLow {
-            empty(trash.filter(storesContent), .lowDisk, into: &effects)
-            collectDestroyed(into: &effects)
-        }
         guard !trash.isEmpty else { return }
+        if isDiskLow { empty(trash.filter(storesContent), .lowDisk, into: &effects) }
         empty(beyondFileLimit(trash), .fileLimit, into: &effects)
         guard groups.with(.catalog, { $0.isLeader }) == true else { return }
         empty(trash.filter { $0.deletion.map { $0.expires <= time } ?? false }, .expired, into: &effects)
@@ -33,11 +30,11 @@ extension NodeState {
         record.kind == .volume ? record.policy.scope.stores(settings.region) : record.plan.contains(settings.id)
     }
 
-    /// A periodic round would keep recently written chunks for the grace period, while writes fail.
-    private mutating func collectDestroyed(into effects: inout [Effect]) {
-        let destroyed = catalog.filesystems.keys { !$0.isStored && !$0.isEphemeral && storesContent(of: $0) }
-        if !Set(upkeep.collectedFor).isSuperset(of: destroyed) { effects.append(.publish(.spaceNeeded)) }
-        upkeep.collectedFor = destroyed
+    /// Call with the records that the catalog has just changed. A periodic round would keep recently written chunks for the grace
+    /// period, while writes fail.
+    func collectIfLow(after changed: [FilesystemRecord], into effects: inout [Effect]) {
+        guard isDiskLow, changed.contains(where: { !$0.isStored && !$0.isEphemeral && storesContent(of: $0) }) else { return }
+        effects.append(.publish(.spaceNeeded))
     }
 
     /// The trash does not count toward the limit on files. It may use what the limit leaves, most recently deleted first.

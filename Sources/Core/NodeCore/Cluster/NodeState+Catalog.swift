@@ -243,6 +243,7 @@ extension NodeState {
             let hasDeleted = records.count < touched.count || !records.allSatisfy(\.isActive)
             if hasDeleted { removeDeletedGroups(among: touched, state, into: &effects) }
             if hasDeleted || !sessions.keys(where: { $0.isSuspended }).isEmpty { endSessionsOfDeleted(state) }
+            collectIfLow(after: records, into: &effects)
         }
     }
 
