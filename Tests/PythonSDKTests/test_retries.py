@@ -8,6 +8,7 @@ import httpx
 import pytest
 
 import atoll
+from atoll._api.files import Files
 from atoll._api import tags
 from atoll._api.transport import Request
 from atoll.fsspec import AtollFileSystem
@@ -145,6 +146,22 @@ def test_an_upload_in_flight_is_awaited(proxy, nfs):
     write(nfs, b"later")
     late.join()
     assert contents(nfs) == {"f": b"later"}
+
+
+def test_an_upload_that_lands_during_its_check_is_recognised(proxy, nfs, monkeypatch):
+    """It arrives after the file was found missing, and before its directory is examined."""
+    deliveries, stat = [withhold(proxy, "PUT")], Files.stat
+
+    def stat_then_deliver(files, path):
+        found = stat(files, path)
+        if deliveries:
+            deliveries.pop()()
+        return found
+
+    monkeypatch.setattr(Files, "stat", stat_then_deliver)
+    write(through(proxy, nfs), b"mine")
+    monkeypatch.undo()
+    assert contents(nfs) == {"f": b"mine"}
 
 
 def test_an_upload_from_a_pipe_has_an_unknown_outcome(proxy, nfs):

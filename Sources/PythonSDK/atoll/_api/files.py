@@ -143,6 +143,8 @@ class Files:
             nearest = self.stat(ancestor)
         if nearest is not None and not attempt.precedes(nearest["ctime_ns"]):
             return False
+        # The attempt may have landed after the first look.
+        found = found or self.stat(path)
         if found is not None and found["type"] == "file" and found["size"] == size:
             with contextlib.suppress(ConflictError, FileNotFoundError):
                 if _digest(self.read(path)) == _digest(content):
