@@ -231,11 +231,15 @@ def test_a_writer_waits_for_a_pod_that_ended_while_the_mounter_was_down(cluster,
             kubelet.unpublish_all()
 
 
-def test_unpublish_reports_once_that_the_volume_was_deleted(kubelet, volume):
+@pytest.mark.parametrize("permanent", ["true", "false"])
+def test_unpublish_reports_once_that_the_volume_was_deleted(kubelet, volume, permanent):
     pod = kubelet.publish(volume.name, commitEvery=0)
     (pod.path / "result").write_bytes(b"lost")
-    volume.api("DELETE", volume.url)
-    with fails(None, volume.name):
+    volume.api("DELETE", f"{volume.url}?permanent={permanent}")
+    if permanent == "false":
+        with fails("UNAVAILABLE", "undelete"):
+            pod.unpublish()
+    with fails("DATA_LOSS", volume.name):
         pod.unpublish()
     pod.unpublish()
 

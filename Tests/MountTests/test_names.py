@@ -72,7 +72,7 @@ def test_a_version_is_never_ignored(cluster, released, tmp_path):
         ["volume", "rollback", old, 2, "-y"],
         ["volume", "rollback", released.name, "-y"],
         ["volume", "clone", old, "nfs/other", "--to", "volume"],
-        ["nfs", "ls", "nfs/share@1"],
+        ["nfs", "rm", "nfs/share@1", "/model"],
         ["mount", old, tmp_path, "--at", 2],
         ["mount", f"volume/{released.name}@1", tmp_path, "--follow"],
         ["token", "create", "reader", "--volume", old],

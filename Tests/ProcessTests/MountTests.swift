@@ -333,7 +333,7 @@ extension Processes {
                 (["data", folder + "/empty"], 2, "volume/NAME or nfs/NAME"),
                 (["volume/data", folder + "/empty", "--region", "mars"], 1, "there is no such region"),
                 (["volume/data", folder + "/empty", "--at", "999"], 1, "is not kept"),
-                (["nfs/share", folder + "/empty", "--at", "1"], 2, "for volumes"),
+                (["nfs/share", folder + "/empty", "--at", "1"], 2, "no snapshot"),
                 (["volume/data", folder + "/empty", "--sub-path", "nowhere"], 1, "no such entry"),
                 (["nfs/share", folder + "/empty", "--region", "b", "--require-local"], 1, "it lives in a"),
                 (["volume/data", folder + "/empty", "--timeout", "3"], 2, "--on-unreachable fail"),

@@ -57,7 +57,7 @@ extension Processes {
             _ = try await admin.put(gone, FilePath("both")!, ByteBuffer(bytes: shared), options: all)
             _ = try await admin.put(kept, FilePath("both")!, ByteBuffer(bytes: shared), options: all)
             for node in cluster.nodes { #expect(stored(cluster, node) > 13_000_000, "\(node.name) has \(stored(cluster, node)) bytes") }
-            #expect(cluster.run(["volume", "delete", "gone", "--yes"]).status == 0)
+            #expect(cluster.run(["volume", "delete", "gone", "--permanent", "--yes"]).status == 0)
             let isFree = await LocalCluster.eventually(within: 60) { cluster.nodes.allSatisfy { stored(cluster, $0) < 4_000_000 } }
             #expect(isFree, "\(cluster.nodes.map { "\($0.name) has \(stored(cluster, $0)) bytes" })")
             // What is still named is there, also after a node is killed in the midst of it.
