@@ -16,7 +16,7 @@ from .transport import JSON, TRANSIENT, Request, Transport
 _IDLE_LIMIT_MS = 120_000
 _REMOVAL_STEPS = 100_000
 _REMOVAL_TIMEOUT_S = 120
-# The longest that a node allows. A tree is copied in one request, and a million files take about a minute.
+# The longest that a node allows. A tree of any size is copied in one request.
 _COPY_TIMEOUT_S = 600
 _MESSAGE_BYTES = 4_000
 # Completes "cannot … Volume 'name'".
