@@ -8,8 +8,8 @@ import httpx
 import pytest
 
 import atoll
-from atoll._api.files import Files
 from atoll._api import tags
+from atoll._api.files import Files
 from atoll._api.transport import Request
 from atoll.fsspec import AtollFileSystem
 from http_api import Proxy
