@@ -39,20 +39,20 @@ import Testing
     }
 
     /// Lengths around the ends of blocks and of the padding, at any address.
-    @Test func manyDigestsAreThoseOfEachAlone() {
+    @Test(arguments: SHA256.Method.supported) func manyDigestsAreThoseOfEachAlone(method: SHA256.Method) {
         var chance = SeededGenerator(seed: 5)
         ChunkScriptTests.random(seed: 5, count: 80_000).withUnsafeBytes { bytes in
             for round in 0..<330 {
-                let messages = (0..<round % 33).map { _ in
+                let messages = (0..<round % 41).map { _ in
                     let length =
                         [0, 0, 64, 128, 4_096, 65_536][chance.below(6)] + [0, 1, 55, 56, 63, chance.below(3_000)][chance.below(6)]
                     return bytes.part(chance.below(1_000), length)
                 }
-                #expect(SHA256.hash(each: messages) == messages.map { SHA256.hash($0) })
+                #expect(SHA256.hash(each: messages, by: method) == messages.map { SHA256.hash($0) })
             }
         }
         let nothing = UnsafeRawBufferPointer(start: nil, count: 0)
-        #expect(SHA256.hash(each: [nothing, nothing]) == [SHA256.hash(nothing), SHA256.hash(nothing)])
+        #expect(SHA256.hash(each: [nothing, nothing], by: method) == [SHA256.hash(nothing), SHA256.hash(nothing)])
     }
 
     @Test(arguments: 0..<20 as Range<UInt64>) func piecesDoNotMatter(seed: UInt64) {

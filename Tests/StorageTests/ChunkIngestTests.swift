@@ -43,11 +43,11 @@ import Testing
     }
 
     /// With little room for what is in flight too the stream must go on, and all of them arrive there.
-    @Test(arguments: [0, 20_000, 64_000]) func whatIsKeptIsInTheCache(ingestBytes: Int) throws {
+    @Test(arguments: [0, 20_000, 64_000], [2...8, 16...16]) func whatIsKeptIsInTheCache(ingestBytes: Int, batch: ClosedRange<Int>) throws {
         let scratch = try Scratch()
         var options = Sample.smallStore
         options.cacheBytes = 1 << 20
-        options.ingestBytes = ingestBytes
+        (options.ingestBytes, options.ingestBatch) = (ingestBytes, batch)
         let store = try ChunkStore(scratch.path, options: options)
         for (round, count) in [10, 700, 9_000, 200_000].enumerated() {
             let before = try store.statistics().cacheBytes

@@ -101,16 +101,105 @@ static void compress(Message messages[], size_t count) {
     }
 }
 
-// Asked once: in a virtual machine the question goes to the host.
-static int has_sha;
+// Without SHA instructions, each 32-bit lane of a vector works on another message (Gueron and Krasnov, "Simultaneous Hashing of Multiple
+// Messages", 2012).
+#define LANES 8
+#define INLINE_AVX2 __attribute__((target("avx2"), always_inline)) static inline
+#define ROTATE(x, n) ((x) >> (n) | (x) << (32 - (n)))
+typedef uint32_t Words __attribute__((vector_size(4 * LANES)));
 
-__attribute__((constructor)) static void ask_processor(void) {
-    unsigned a, b, c, d;
-    has_sha = __get_cpuid_count(7, 0, &a, &b, &c, &d) && (b & bit_SHA) && __get_cpuid(1, &a, &b, &c, &d) && (c & bit_SSE4_1);
+// Loads four big-endian words of each message. Lane m of `out[w]` is word w of message m.
+INLINE_AVX2 void load_four(const uint8_t *const bytes[LANES], size_t offset, Words out[4]) {
+    const __m256i big_endian = _mm256_broadcastsi128_si256(_mm_setr_epi8(3, 2, 1, 0, 7, 6, 5, 4, 11, 10, 9, 8, 15, 14, 13, 12));
+    __m256i rows[4];
+    EACH(m, 4) {
+        const __m256i both = _mm256_loadu2_m128i((const __m128i *)(bytes[m + 4] + offset), (const __m128i *)(bytes[m] + offset));
+        rows[m] = _mm256_shuffle_epi8(both, big_endian);
+    }
+    const __m256i low01 = _mm256_unpacklo_epi32(rows[0], rows[1]), low23 = _mm256_unpacklo_epi32(rows[2], rows[3]);
+    const __m256i high01 = _mm256_unpackhi_epi32(rows[0], rows[1]), high23 = _mm256_unpackhi_epi32(rows[2], rows[3]);
+    out[0] = (Words)_mm256_unpacklo_epi64(low01, low23);
+    out[1] = (Words)_mm256_unpackhi_epi64(low01, low23);
+    out[2] = (Words)_mm256_unpacklo_epi64(high01, high23);
+    out[3] = (Words)_mm256_unpackhi_epi64(high01, high23);
+}
+
+// The compression function over the next `count` bytes of `used` messages. The idle lanes repeat the first message.
+INLINE_AVX2 void compress_eight(Message *const messages[LANES], size_t used, size_t count) {
+    const uint8_t *bytes[LANES];
+    Words state[8];
+    for (size_t m = 0; m < LANES; m++) {
+        const Message *message = messages[m < used ? m : 0];
+        bytes[m] = message->rest;
+        EACH(word, 8) state[word][m] = message->state.h[word];
+    }
+    for (size_t offset = 0; offset < count; offset += 64) {
+        Words w[16], v[8];
+        EACH(m, LANES) read_ahead(bytes[m] + offset);
+        EACH(part, 4) load_four(bytes, offset + 16 * part, w + 4 * part);
+        EACH(word, 8) v[word] = state[word];
+        // Sixteen rounds a step, so that the loop stays within the processor's cache of decoded instructions.
+        _Pragma("nounroll") for (int step = 0; step < 4; step++) {
+            if (step > 0) EACH(t, 16) {
+                const Words x = w[(t + 1) % 16], y = w[(t + 14) % 16];
+                w[t] += (ROTATE(x, 7) ^ ROTATE(x, 18) ^ x >> 3) + w[(t + 9) % 16] + (ROTATE(y, 17) ^ ROTATE(y, 19) ^ y >> 10);
+            }
+            // The working variables a to h move one place with each round.
+            EACH(t, 16) {
+                const Words a = v[(16 - t) % 8], b = v[(17 - t) % 8], c = v[(18 - t) % 8];
+                const Words e = v[(20 - t) % 8], f = v[(21 - t) % 8], g = v[(22 - t) % 8], h = v[(23 - t) % 8];
+                const Words sum = h + w[t] + constants[16 * step + t] + (g ^ (e & (f ^ g))) + (ROTATE(e, 6) ^ ROTATE(e, 11) ^ ROTATE(e, 25));
+                v[(19 - t) % 8] += sum;
+                v[(23 - t) % 8] = sum + (ROTATE(a, 2) ^ ROTATE(a, 13) ^ ROTATE(a, 22)) + (b ^ ((a ^ b) & (b ^ c)));
+            }
+        }
+        EACH(word, 8) state[word] += v[word];
+    }
+    for (size_t m = 0; m < used; m++) {
+        EACH(word, 8) messages[m]->state.h[word] = state[word][m];
+        advance(messages[m], count);
+    }
+}
+
+__attribute__((target("avx2"))) static void compress_avx2(Message *const messages[LANES], size_t used, size_t count) {
+    compress_eight(messages, used, count);
+}
+
+// The same source: AVX-512 has one instruction for a rotation, and for any logic of three operands. Its 256-bit forms keep the clock rate.
+__attribute__((target("avx512f,avx512vl"))) static void compress_avx512(Message *const messages[LANES], size_t used, size_t count) {
+    compress_eight(messages, used, count);
+}
+
+// A message that has no whole block left gives its lane to the next. With fewer than `fewest` left, the library is faster.
+static void compress_in_lanes(Message messages[], size_t count, size_t fewest, void (*run)(Message *const[LANES], size_t, size_t)) {
+    Message *lanes[LANES];
+    for (size_t used = 0, next = 0;;) {
+        for (; used < LANES && next < count; next++) {
+            if (messages[next].left >= 64) lanes[used++] = &messages[next];
+        }
+        if (used < fewest) return;
+        size_t common = SIZE_MAX;
+        for (size_t m = 0; m < used; m++) common = lanes[m]->left < common ? lanes[m]->left : common;
+        run(lanes, used, common / 64 * 64);
+        for (size_t m = used; m-- > 0;) {
+            if (lanes[m]->left < 64) lanes[m] = lanes[--used];
+        }
+    }
 }
 #endif
 
-void atoll_sha256_many(const uint8_t *const *bytes, const size_t *lengths, size_t count, uint8_t *digests) {
+unsigned atoll_sha256_methods(void) {
+    unsigned methods = 1 << ATOLL_SHA256_LIBRARY;
+#if defined(__x86_64__)
+    unsigned a, b, c, d;
+    if (__builtin_cpu_supports("avx2")) methods |= 1 << ATOLL_SHA256_AVX2;
+    if (__builtin_cpu_supports("avx512vl")) methods |= 1 << ATOLL_SHA256_AVX512;
+    if (__builtin_cpu_supports("sse4.1") && __get_cpuid_count(7, 0, &a, &b, &c, &d) && (b & bit_SHA)) methods |= 1 << ATOLL_SHA256_SHA_NI;
+#endif
+    return methods;
+}
+
+void atoll_sha256_many(const uint8_t *const *bytes, const size_t *lengths, size_t count, uint8_t *digests, int method) {
     if (count > ATOLL_SHA256_MANY) __builtin_trap();
     Message messages[ATOLL_SHA256_MANY];
     for (size_t m = 0; m < count; m++) {
@@ -118,7 +207,9 @@ void atoll_sha256_many(const uint8_t *const *bytes, const size_t *lengths, size_
         SHA256_Init(&messages[m].state);
     }
 #if defined(__x86_64__)
-    if (has_sha) compress(messages, count);
+    if (method == ATOLL_SHA256_SHA_NI) compress(messages, count);
+    if (method == ATOLL_SHA256_AVX512) compress_in_lanes(messages, count, 2, compress_avx512);
+    if (method == ATOLL_SHA256_AVX2) compress_in_lanes(messages, count, 3, compress_avx2);
 #endif
     // What is left, and the padding, are the library's.
     for (size_t m = 0; m < count; m++) {

@@ -11,8 +11,6 @@ package final class ChunkIngest: @unchecked Sendable {
     private static let keptBytes: UInt64 = 32 << 20
     /// Shorter feeds are copied together: each would keep alive whatever it came in.
     private static let shortFeed = 64 << 10
-    /// Chunks that a worker takes at once.
-    private static let batch = 2...8
 
     /// A chunk as it was fed.
     private struct Cut: Sendable {
@@ -187,10 +185,16 @@ package final class ChunkIngest: @unchecked Sendable {
 
     // MARK: Workers
 
+    /// Whether enough chunks wait for a worker. Long chunks would stop the feed before they fill a batch. The monitor must be held.
+    private var hasBatch: Bool {
+        waiting.count >= store.options.ingestBatch.lowerBound
+            || waiting.count > 1 && waiting.reduce(0) { $0 + $1.count } >= store.options.ingestBytes / 2
+    }
+
     /// Where a batch waits for which none has been called.
     private func callWorker() {
         let isDue = monitor.withLock {
-            guard waiting.count >= Self.batch.lowerBound, !isCalled else { return false }
+            guard hasBatch, !isCalled else { return false }
             isCalled = true
             return true
         }
@@ -214,8 +218,9 @@ package final class ChunkIngest: @unchecked Sendable {
 
     /// A worker's share of what waits. `isLast`: no more will come. The monitor must be held.
     private func take(isLast: Bool) -> [Cut]? {
-        guard waiting.count >= (isLast ? 1 : Self.batch.lowerBound) else { return nil }
-        var share = min(max(waiting.count / store.options.workers, Self.batch.lowerBound), Self.batch.upperBound, waiting.count)
+        guard isLast ? !waiting.isEmpty : hasBatch else { return nil }
+        let batch = store.options.ingestBatch
+        var share = min(max(waiting.count / store.options.workers, batch.lowerBound), batch.upperBound, waiting.count)
         // The last one of all is not worth an append of its own.
         if isLast, waiting.count == share + 1 { share += 1 }
         defer { waiting.removeFirst(share) }

@@ -45,8 +45,8 @@ package struct ReceivedChunk: Sendable {
 }
 
 extension ChunkStore {
-    /// Chunks that are hashed in one call, and appended in one.
-    static let hashedTogether = 8
+    /// Received chunks that are hashed in one call, and appended in one.
+    private static let hashedTogether = 16
     /// A received batch of more bytes is bulk data, which would only displace other data from the page cache.
     private static let directBatchBytes = 1 << 20
 
@@ -117,10 +117,13 @@ extension ChunkStore {
     package func putForReaders(_ batch: [StoredChunk], readable: () -> Void) throws(StorageError) {
         var isHeld = true
         var verified: [SharedBytes] = []
-        for chunk in batch {
-            let raw = try proved(chunk)
-            verified.append(SharedBytes(raw))
-            if !cache.put(chunk.reference.id, raw) { isHeld = false }
+        for start in stride(from: 0, to: batch.count, by: Self.hashedTogether) {
+            let group = batch[start...].prefix(Self.hashedTogether)
+            let raw = try group.map { chunk throws(StorageError) in try decompressed(ReceivedChunk(chunk)) ?? chunk.payload }
+            let shared = raw.map { SharedBytes($0) }
+            try Self.verify(shared, as: group.map(\.reference))
+            verified += shared
+            for (chunk, bytes) in zip(group, raw) where !cache.put(chunk.reference.id, bytes) { isHeld = false }
         }
         if isHeld { readable() }
         var last = StageTicket.durable
@@ -142,10 +145,12 @@ extension ChunkStore {
     /// As `proved`, for up to `hashedTogether` chunks.
     private func verify(_ chunks: [ReceivedChunk]) throws(StorageError) -> [SharedBytes] {
         let raw = try chunks.map { chunk throws(StorageError) in try decompressed(chunk).map { SharedBytes($0) } ?? chunk.payload }
-        for (chunk, hash) in zip(chunks, raw.withMemories(SHA256.hash(each:))) where hash != chunk.reference.id {
-            throw Self.mismatch(chunk.reference)
-        }
+        try Self.verify(raw, as: chunks.map(\.reference))
         return raw
+    }
+
+    private static func verify(_ raw: [SharedBytes], as chunks: [ChunkReference]) throws(StorageError) {
+        for (chunk, hash) in zip(chunks, raw.withMemories(SHA256.hash(each:))) where hash != chunk.id { throw mismatch(chunk) }
     }
 
     /// Nil if the payload is not compressed. Throws unless the raw bytes have the announced length.

@@ -1,3 +1,4 @@
+import Chunks
 package import Primitives
 
 /// Settings of a chunk store.
@@ -9,6 +10,7 @@ package import Primitives
 /// | cacheBytes | bytes | 64 MiB | 0 … | raw chunks in memory; at most half of it for one chunk |
 /// | workers | threads | 3 | 1 … 64 | threads that hash and compress ingested files; one of them may be waiting for the disk |
 /// | ingestBytes | bytes | 8 MiB | 2 chunks … | memory of one ingest in flight |
+/// | ingestBatch | chunks | by the processor | 2 … | chunks that a worker hashes and appends at once |
 /// | directBytes | bytes | 128 KiB | 0 …, nil (never) | shortest stream whose cached, incompressible chunks use O_DIRECT; nil also disables it for pushes and scans |
 /// | reserveBytes | bytes | 64 MiB | 0 … | puts are refused when less is free, so that log, index and compaction can go on |
 /// | fragmentationThreshold | share | 0.5 | 0 … 1 | packs with a smaller share of live bytes are compacted |
@@ -20,6 +22,7 @@ package struct ChunkStoreOptions: Sendable {
     package var cacheBytes = 64 << 20
     package var workers = 3
     package var ingestBytes = 8 << 20
+    package var ingestBatch = SHA256.Method.fastest.batch
     package var directBytes: UInt64? = 128 << 10
     package var reserveBytes: UInt64 = 64 << 20
     package var fragmentationThreshold = 0.5
