@@ -8,6 +8,7 @@ import Testing
 /// Long reads, and the checksums that verify them.
 @Suite struct ScanTests {
     private static let pack = "packs/0000000001.pack"
+    private static let wrongBlobs = [0, 3, 16, 4_000].map { "UPDATE checksums SET crc64 = zeroblob(\($0))" }
     private let scratch: Scratch
     private let bytes = Sample.random(1, 3 << 20)
 
@@ -79,7 +80,7 @@ import Testing
         try store.close()
     }
 
-    @Test(arguments: ["DROP TRIGGER drop_checksum; DROP TABLE checksums", "UPDATE checksums SET crc64 = 1"])
+    @Test(arguments: ["DROP TRIGGER drop_checksum; DROP TABLE checksums", "UPDATE checksums SET crc64 = 1"] + wrongBlobs)
     func theHashDecidesUntilAScrubRestoresTheChecksums(damage: String) throws {
         let first = try open()
         let extents = try write(bytes, to: first)
@@ -93,10 +94,73 @@ import Testing
         try store.close()
     }
 
+    private func read(_ extents: [Extent], _ range: Range<Int>, _ store: ChunkStore) throws -> [UInt8]? {
+        var out = [UInt8](repeating: 7, count: range.count)
+        return try out.withUnsafeMutableBytes { try store.read(extents, at: UInt64(range.lowerBound), into: $0) }.isEmpty ? out : nil
+    }
+
+    @Test func aShortReadVerifiesItsBlocksAndNoOthers() throws {
+        let store = try open()
+        let extents = try write(bytes, to: store)
+        let (start, end) = (Int(extents[1].offset), Int(extents[1].end))
+        try corrupt(extents[1], in: store)
+        // The flipped bit is in the first block.
+        #expect(try read(extents, start + 16_384..<start + 20_000, store) == Array(bytes[start + 16_384..<start + 20_000]))
+        #expect(try read(extents, end - 10..<end + 10, store) == Array(bytes[end - 10..<end + 10]))
+        #expect(try store.quarantined() == [])
+        #expect(try read(extents, start + 16_383..<start + 20_000, store) == nil)
+        #expect(try store.quarantined() == [extents[1].chunk.id])
+        try store.close()
+    }
+
+    @Test func noShortReadReturnsAFlippedBit() throws {
+        let store = try open()
+        var chance = SeededGenerator(seed: 9)
+        for seed in 0..<40 as Range<UInt64> {
+            let content = Sample.random(100 + seed, 32_768 + chance.below(3) * 16_384 + chance.below(3))
+            let extents = try write(content, to: store)
+            let flipped = seed % 4 == 0 ? Int(extents[0].length) - 1 : chance.below(Int(extents[0].length))
+            try scratch.flip(
+                Self.pack, at: Int(try #require(try store.locate(extents[0].chunk.id)).offset) + ChunkFrame.headerSize + flipped)
+            #expect(try read(extents, chance.below(flipped + 1)..<flipped + 1, store) == nil, "seed \(seed)")
+        }
+        try store.close()
+    }
+
+    @Test func aChunkEntersTheCacheOnceItIsReadOften() throws {
+        let store = try ChunkStore(scratch.path)
+        let extents = try write(bytes, to: store)
+        for extent in extents {
+            let range = Int(extent.offset) + 100..<Int(extent.offset) + 200
+            #expect(try read(extents, range, store) == Array(bytes[range]))
+        }
+        #expect(try store.statistics().cacheBytes == 0)
+        for _ in 0..<100 { #expect(try read(extents, 100..<200, store) == Array(bytes[100..<200])) }
+        #expect(try store.statistics().cacheBytes == Int(extents[0].length))
+        try store.close()
+    }
+
+    /// Older versions have recorded one integer for the whole chunk.
+    @Test func aChecksumOfTheWholeChunkStillVerifiesIt() throws {
+        let store = try open()
+        let content = Sample.random(4, 60_000)
+        let extents = try write(content, to: store)
+        let whole = content.withUnsafeBytes(CRC64.checksum)
+        #expect(try store.index.checksum(extents[0].chunk.id)?.values.last == whole)
+        try store.index.database.execute("UPDATE checksums SET crc64 = \(Int64(bitPattern: whole))")
+        let recorded = try #require(try store.index.checksum(extents[0].chunk.id))
+        #expect(recorded.values == [whole] && content.withUnsafeBytes { recorded.matches($0) })
+        #expect(try read(extents, content.indices, store) == content)
+        try corrupt(extents[0], in: store)
+        #expect(try read(extents, 50_000..<50_010, store) == nil)
+        try store.close()
+    }
+
     @Test func aScrubFindsCorruptionThatMatchesTheChecksum() throws {
         let store = try open()
         let extent = try write(bytes, to: store)[1]
-        try store.index.add([], checksums: [(extent.chunk.id, try corrupt(extent, in: store).withUnsafeBytes(CRC64.checksum))])
+        let forged = try corrupt(extent, in: store).withUnsafeBytes { ChunkChecksum(ofVerified: $0) }
+        try store.index.add([], checksums: [(extent.chunk.id, try #require(forged))])
         #expect(try store.scrub(budget: 1 << 30).corrupt == [extent.chunk.id])
         try store.close()
     }

@@ -1,15 +1,11 @@
-import Chunks
 import Primitives
 
-/// The CRC-64 of each large chunk's raw bytes, taken while they were known to match their SHA-256. Reads from the local disk verify it
+/// The `ChunkChecksum` of each large chunk, taken while its bytes were known to match their SHA-256. Reads from the local disk verify it
 /// instead of the hash.
 ///
 /// A checksum depends only on the chunk's id, so it cannot become stale. If it is missing or differs, the hash decides. Versions that
 /// do not know the table ignore it. The index's lock must be held.
 struct ChecksumTable {
-    /// Hashing a smaller chunk costs little more than the row would.
-    private static let chunkBytesMin = 32 << 10
-
     private let select: SQLiteStatement
     private let insert: SQLiteStatement
 
@@ -23,22 +19,17 @@ struct ChecksumTable {
         insert = try database.prepare("INSERT OR REPLACE INTO checksums SELECT id, ?2 FROM chunks WHERE id = ?1")
     }
 
-    static func covers(_ length: Int) -> Bool { length >= chunkBytesMin }
-
-    /// Nil for a chunk that is too small to have one.
-    static func checksum(ofVerified raw: UnsafeRawBufferPointer) -> UInt64? { covers(raw.count) ? CRC64.checksum(raw) : nil }
-
-    func lookup(_ id: ChunkID) throws(StorageError) -> UInt64? {
+    func lookup(_ id: ChunkID) throws(StorageError) -> ChunkChecksum? {
         select.bind(1, id)
         defer { select.reset() }
-        return try select.step() ? select.unsigned(0) : nil
+        return try select.step() ? ChunkChecksum(values: select.words(0)) : nil
     }
 
     /// Skips chunks that the index does not have.
-    func add(_ checksums: [(id: ChunkID, value: UInt64)]) throws(StorageError) {
+    func add(_ checksums: [(id: ChunkID, value: ChunkChecksum)]) throws(StorageError) {
         for (id, value) in checksums {
             insert.bind(1, id)
-            insert.bind(2, value)
+            insert.bind(2, words: value.values)
             try insert.run()
         }
     }

@@ -31,7 +31,7 @@ extension ChunkIndex {
     /// Each pack's covered length moves to the end of the last row given here, or to `lengths`.
     func add(
         _ rows: [(id: ChunkID, location: ChunkLocation)], lengths: [UInt64: UInt64] = [:], replacing: Bool = false,
-        checksums known: [(id: ChunkID, value: UInt64)] = []
+        checksums known: [(id: ChunkID, value: ChunkChecksum)] = []
     ) throws(StorageError) {
         monitor.lock()
         defer { monitor.unlock() }

@@ -133,7 +133,7 @@ final class ChunkIndex: @unchecked Sendable {
         return found
     }
 
-    func checksum(_ id: ChunkID) throws(StorageError) -> UInt64? {
+    func checksum(_ id: ChunkID) throws(StorageError) -> ChunkChecksum? {
         try monitor.withLock { () throws(StorageError) in try checksums.lookup(id) }
     }
 

@@ -40,7 +40,8 @@ extension ChunkStore {
     /// As `read(_:at:into:)`, where all of it is in memory; does not wait for a disk. False where it is not: then nothing is said of
     /// what `out` holds.
     package func readKept(_ extents: [Extent], at offset: UInt64, into out: UnsafeMutableRawBufferPointer) throws(StorageError) -> Bool {
-        try assemble(extents, at: offset, into: out) { id, place, target throws(StorageError) in
+        try assemble(extents, at: offset, into: out) { chunk, place, target throws(StorageError) in
+            let id = chunk.id
             guard options.readCache?.origin(ofDropped: id) == nil, let bytes = cache.look(id) else { throw .missingChunk(id) }
             try copy(id, bytes, from: place, into: target)
         }.isEmpty
@@ -67,9 +68,9 @@ extension ChunkStore {
     }
 
     /// The chunk's pack, and the checksum that may verify it there. Bytes from a bucket have none, because others can write to it.
-    func source(of id: ChunkID, at location: ChunkLocation, isScan: Bool) throws(StorageError) -> (file: File, checksum: UInt64?)? {
+    func source(of id: ChunkID, at location: ChunkLocation, isScan: Bool) throws(StorageError) -> (file: File, checksum: ChunkChecksum?)? {
         guard let file = try reader(location.pack) else { return nil }
-        guard ChecksumTable.covers(Int(location.rawLength)), file.path == files.path(location.pack) else { return (file, nil) }
+        guard ChunkChecksum.covers(Int(location.rawLength)), file.path == files.path(location.pack) else { return (file, nil) }
         // The kernel's readahead serves the short chunks of patches and batches better.
         let isDirect = isScan && options.directBytes != nil && location.rawLength > 64 << 10
         return (isDirect ? file.direct : file, try? index.checksum(id))
@@ -93,7 +94,7 @@ extension ChunkStore {
     static let unreadable = "the disk cannot read it"
 
     /// Reads and verifies the payload. A corrupt chunk is quarantined, so that an intact copy can be stored.
-    private func read(_ id: ChunkID, at location: ChunkLocation, in file: File, checksum: UInt64? = nil, mayBeCached: Bool = true)
+    private func read(_ id: ChunkID, at location: ChunkLocation, in file: File, checksum: ChunkChecksum? = nil, mayBeCached: Bool = true)
         throws(StorageError) -> [UInt8]
     {
         let start = location.offset + UInt64(ChunkFrame.headerSize)
@@ -119,7 +120,7 @@ extension ChunkStore {
                 if raw.count != Int(location.rawLength) { problem = "its bytes do not decompress" }
             }
         }
-        let isIntact = checksum != nil && checksum == raw.withUnsafeBytes(CRC64.checksum)
+        let isIntact = raw.withUnsafeBytes { checksum?.matches($0) == true }
         if problem == nil, !isIntact, options.mutant != .packChecksumIgnored, SHA256.hash(raw) != id {
             problem = "its data does not match its hash"
         }
@@ -182,7 +183,7 @@ extension ChunkStore {
         compactor.lock()
         defer { compactor.unlock() }
         var step = ScrubStep()
-        var learned: [(id: ChunkID, value: UInt64)] = []
+        var learned: [(id: ChunkID, value: ChunkChecksum)] = []
         // A full disk must not stop the scrub; the next round tries again.
         defer { if !learned.isEmpty { try? index.add([], checksums: learned) } }
         while step.bytes < budget {
@@ -198,7 +199,8 @@ extension ChunkStore {
                 step.bytes += Int(location.rawLength)
                 do throws(StorageError) {
                     // A bucket scrubs its own objects, and downloads cost money.
-                    if bucket?[location.pack] == nil, let checksum = try load(id, byHash: true).withUnsafeBytes(ChecksumTable.checksum),
+                    if bucket?[location.pack] == nil,
+                        let checksum = try load(id, byHash: true).withUnsafeBytes({ ChunkChecksum(ofVerified: $0) }),
                         (try? index.checksum(id)) != checksum
                     {
                         learned.append((id, checksum))

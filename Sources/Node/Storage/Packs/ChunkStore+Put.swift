@@ -7,14 +7,14 @@ extension ChunkStore {
         let id: ChunkID
         let head: [UInt8]
         let payload: UnsafeRawBufferPointer
-        private(set) var checksum: UInt64?
+        private(set) var checksum: ChunkChecksum?
 
         /// `raw` must match `id`.
         init(id: ChunkID, codec: ChunkCodec, raw: UnsafeRawBufferPointer, payload: UnsafeRawBufferPointer) {
             var head = [UInt8](repeating: 0, count: ChunkFrame.headerSize)
             head.withUnsafeMutableBytes { ChunkFrame.writeHeader(into: $0, codec: codec, rawLength: raw.count, id: id, payload: payload) }
             self.init(id: id, head: head, payload: payload)
-            checksum = ChecksumTable.checksum(ofVerified: raw)
+            checksum = ChunkChecksum(ofVerified: raw)
         }
 
         init(id: ChunkID, head: [UInt8], payload: UnsafeRawBufferPointer) {

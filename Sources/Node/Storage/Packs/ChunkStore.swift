@@ -54,6 +54,7 @@ package final class ChunkStore: @unchecked Sendable {
     /// Assigned while opening only.
     var index: ChunkIndex
     let cache: ChunkCache
+    let admission = CacheAdmission()
     let compressors: CompressorPool
     let workers: WorkerPool
     /// Copies what the cache has been lent. Always the same thread: the allocator gives what is freed only to threads of the same arena, so that
@@ -69,7 +70,7 @@ package final class ChunkStore: @unchecked Sendable {
         let id: ChunkID
         let location: ChunkLocation
         let sequence: UInt64
-        let checksum: UInt64?
+        let checksum: ChunkChecksum?
     }
 
     let writer = Monitor()

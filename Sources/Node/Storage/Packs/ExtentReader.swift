@@ -7,45 +7,46 @@ extension ChunkStore {
     /// that are missing, corrupt or in an unreachable bucket, each once, in file order; their bytes in `out` are zero. Fetch them and
     /// read again: a non-empty answer must not be served.
     ///
-    /// With `isScan`, whole uncompressed chunks go straight from their packs into `out`, and do not enter the cache.
+    /// Uncompressed chunks go from their packs into `out`, and only the blocks that are needed. They enter the cache when they are read
+    /// often, but never with `isScan`.
     package func read(
         _ extents: [Extent], at offset: UInt64, into out: UnsafeMutableRawBufferPointer, isScan: Bool = false
     ) throws(StorageError) -> [ChunkReference] {
-        let filled = isScan ? try readInPlace(extents, at: offset, into: out) : []
-        return try assemble(extents, at: offset, into: out) { id, place, target throws(StorageError) in
-            if !filled.contains(target.baseAddress) { try copy(id, try get(id, isScan: isScan), from: place, into: target) }
+        try assemble(extents, at: offset, into: out) { chunk, place, target throws(StorageError) in
+            let bypassesCache =
+                ChunkChecksum.covers(Int(chunk.length)) && !cache.contains(chunk.id)
+                && (isScan || !admission.admits(chunk, reading: target.count))
+            if bypassesCache, try readBlocks(chunk, from: place, into: target, isScan: isScan) { return cache.countMisses(1) }
+            try copy(chunk.id, try get(chunk.id, isScan: isScan), from: place, into: target)
         }
     }
 
-    /// Returns the addresses in `out` of the chunks that it has read and verified. It leaves each failure to the ordinary read, which
-    /// retries and quarantines.
-    private func readInPlace(_ extents: [Extent], at offset: UInt64, into out: UnsafeMutableRawBufferPointer) throws(StorageError)
-        -> Set<UnsafeMutableRawPointer?>
+    /// Returns false unless it has read and verified the bytes. It leaves each failure to the ordinary read, which retries and quarantines.
+    private func readBlocks(_ chunk: ChunkReference, from place: Int, into target: UnsafeMutableRawBufferPointer, isScan: Bool)
+        throws(StorageError) -> Bool
     {
-        var filled: Set<UnsafeMutableRawPointer?> = []
-        var unverified: [(id: ChunkID, bytes: UnsafeMutableRawBufferPointer)] = []
-        for extent in extents[firstIndex(in: extents, reaching: offset)...].prefix(while: { $0.end <= offset + UInt64(out.count) }) {
-            let id = extent.chunk.id
-            guard extent.offset >= offset, extent.chunkOffset == 0, ChecksumTable.covers(Int(extent.length)), !cache.contains(id),
-                let location = try locate(id), location.codec == .stored, UInt64(location.rawLength) == extent.length,
-                let (file, checksum) = try source(of: id, at: location, isScan: true)
-            else { continue }
-            let target = UnsafeMutableRawBufferPointer(rebasing: out[Int(extent.offset - offset)..<Int(extent.end - offset)])
-            guard (try? file.read(at: location.offset + UInt64(ChunkFrame.headerSize), into: target)) == target.count else { break }
-            if let checksum, checksum == CRC64.checksum(UnsafeRawBufferPointer(target)) {
-                filled.insert(target.baseAddress)
-            } else {
-                unverified.append((id, target))
-            }
+        let part = place..<place + target.count
+        guard let location = try locate(chunk.id), location.codec == .stored, part.upperBound <= location.rawLength,
+            let (file, checksum) = try source(of: chunk.id, at: location, isScan: isScan)
+        else { return false }
+        func read(at offset: Int, into memory: UnsafeMutableRawBufferPointer) -> Bool {
+            (try? file.read(at: location.offset + UInt64(ChunkFrame.headerSize + offset), into: memory)) == memory.count
         }
-        for start in stride(from: 0, to: unverified.count, by: Self.hashedTogether) {
-            let group = unverified[start...].prefix(Self.hashedTogether)
-            for (chunk, hash) in zip(group, SHA256.hash(each: group.map { UnsafeRawBufferPointer($0.bytes) })) where hash == chunk.id {
-                filled.insert(chunk.bytes.baseAddress)
-            }
+        guard let checksum else {
+            guard isScan, part.count == location.rawLength, read(at: 0, into: target) else { return false }
+            return SHA256.hash(UnsafeRawBufferPointer(target)) == chunk.id
         }
-        cache.countMisses(filled.count)
-        return filled
+        let blocks = checksum.blocks(around: part, length: Int(location.rawLength))
+        if blocks == part { return read(at: place, into: target) && checksum.matches(UnsafeRawBufferPointer(target), at: place) }
+        // Without checksums of its blocks, the chunk is read whole, and is worth keeping.
+        guard checksum.values.count > 1 else { return false }
+        let memory = UnsafeMutableRawBufferPointer.allocate(byteCount: blocks.count, alignment: 16)
+        defer { memory.deallocate() }
+        guard read(at: blocks.lowerBound, into: memory), checksum.matches(UnsafeRawBufferPointer(memory), at: blocks.lowerBound) else {
+            return false
+        }
+        target.copyMemory(from: UnsafeRawBufferPointer(rebasing: memory[(place - blocks.lowerBound)...].prefix(part.count)))
+        return true
     }
 
     /// Copies extents of one chunk into `out`, which holds a file's bytes from `offset` on, and loads the chunk once. Each extent must
@@ -62,7 +63,7 @@ extension ChunkStore {
 
     func assemble(
         _ extents: [Extent], at offset: UInt64, into out: UnsafeMutableRawBufferPointer,
-        from read: (ChunkID, Int, UnsafeMutableRawBufferPointer) throws(StorageError) -> Void
+        from read: (ChunkReference, Int, UnsafeMutableRawBufferPointer) throws(StorageError) -> Void
     ) throws(StorageError) -> [ChunkReference] {
         guard !out.isEmpty else { return [] }
         let end = offset + UInt64(out.count)
@@ -77,7 +78,7 @@ extension ChunkStore {
             position = stop
             let target = UnsafeMutableRawBufferPointer(rebasing: out[Int(start - offset)..<Int(stop - offset)])
             do throws(StorageError) {
-                try read(extent.chunk.id, Int(UInt64(extent.chunkOffset) + (start - extent.offset)), target)
+                try read(extent.chunk, Int(UInt64(extent.chunkOffset) + (start - extent.offset)), target)
             } catch {
                 switch error {
                 case .missingChunk, .corruptChunk, .objectStore:

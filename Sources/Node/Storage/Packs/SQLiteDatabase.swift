@@ -128,6 +128,11 @@ final class SQLiteStatement {
         }
     }
 
+    /// Binds a blob of big-endian words.
+    func bind(_ position: Int32, words: [UInt64]) {
+        words.map(\.bigEndian).withUnsafeBytes { _ = sqlite3_bind_blob(statement, position, $0.baseAddress, Int32($0.count), Self.copied) }
+    }
+
     /// True where there is a row.
     func step() throws(StorageError) -> Bool {
         try database.requireUndamaged()
@@ -151,6 +156,13 @@ final class SQLiteStatement {
 
     func integer(_ column: Int32) -> Int { Int(sqlite3_column_int64(statement, column)) }
     func unsigned(_ column: Int32) -> UInt64 { UInt64(bitPattern: sqlite3_column_int64(statement, column)) }
+    /// The big-endian words of a blob, or one integer.
+    func words(_ column: Int32) -> [UInt64] {
+        guard sqlite3_column_type(statement, column) == SQLITE_BLOB else { return [unsigned(column)] }
+        guard let blob = sqlite3_column_blob(statement, column) else { return [] }
+        let count = Int(sqlite3_column_bytes(statement, column)) / 8
+        return (0..<count).map { UInt64(bigEndian: blob.loadUnaligned(fromByteOffset: $0 * 8, as: UInt64.self)) }
+    }
     /// Nil where the column holds no 32 bytes.
     func digest(_ column: Int32) -> ChunkID? {
         guard sqlite3_column_bytes(statement, column) == 32, let blob = sqlite3_column_blob(statement, column) else { return nil }
