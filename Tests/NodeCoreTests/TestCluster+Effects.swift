@@ -113,6 +113,9 @@ extension TestCluster {
             case .stageWrite(let stage, let offset, let buffer, _, let token):
                 host.stages[stage, default: []].append((offset, host.buffers[buffer]!))
                 post(.stageWritten(token, ok: true, reason: ""), to: node, after: .microseconds(100))
+            case .stageBatch(let stage, let buffer, _, let token):
+                host.stages[stage, default: []].append((PackedContent.stageOffset, host.buffers[buffer]!))
+                post(.stageWritten(token, ok: true, reason: ""), to: node, after: .microseconds(100))
             case .storeStage(let stage, let inPlace, let limit, _, let token):
                 post(
                     .stageStored(token, store(host.stages.removeValue(forKey: stage) ?? [], inPlace, limit, host)), to: node,

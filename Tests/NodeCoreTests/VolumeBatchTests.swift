@@ -181,11 +181,22 @@ import Testing
     }
 
     @Test func readFilesSkipsLinksHolesAndLargeFiles() throws {
-        try cluster.put(bytes(ChangeBatch.fileLimit + 1), as: "large", session, on: 0)
+        try cluster.put(bytes(ChangeBatch.mountFileLimit + 1), as: "large", session, on: 0)
         let link = FileOperation.symlink(target: Array("a".utf8), path: FilePath("link")!)
         let grow = FileOperation.setAttributes(path: FilePath("sparse")!, changes: AttributeChanges(size: 100))
         try send(1, [put("a", 1), put("sparse", 1), .operation(link), .operation(grow)], [1, 2])
         #expect(try read("large", "link", "sparse", "a") == [nil, nil, nil, [1]])
+    }
+
+    @Test func onlyAMountFillsAndReadsLargerFiles() throws {
+        let (content, limit) = (bytes(ChangeBatch.mountFileLimit), UInt32(ChangeBatch.mountFileLimit))
+        #expect(try status().acceptsLargeFills)
+        let tooLarge = [make("a", number(1)), .fill(number(1), length: limit + 1)]
+        #expect(#expect(throws: FileFailure.self) { try send(1, tooLarge, content + [0]) }?.code == .tooLarge)
+        try send(2, [put("small", 5_000), make("a", number(1)), .fill(number(1), length: limit)], bytes(5_000, 2) + content)
+        #expect(try read("a", "small") == [content, bytes(5_000, 2)])
+        _ = try ask(.commit(CommitOptions()))
+        #expect(try read([FilePath("a")!], in: cluster.open(volume, on: 0, options: SessionOptions()), on: 0) == [nil])
     }
 
     @Test func statusReportsReloadsAndRoom() throws {

@@ -50,4 +50,36 @@ import Testing
         }
         #expect(read.readableBytesView.elementsEqual(expected.dropFirst(5).dropLast(5)))
     }
+
+    @Test(arguments: [[110_000], [10, 65_537, 524_288, 40_000, 0, 30_000, 200_000, 7]])
+    func largeFilesGetTheChunksThatTheyWouldGetAlone(lengths: [Int]) throws {
+        let path = NSTemporaryDirectory() + "atoll-packed-\(UUID().uuidString)"
+        defer { try? FileManager.default.removeItem(atPath: path) }
+        let store = try ChunkStore(path)
+        defer { try? store.close() }
+        var generator = SeededGenerator(seed: 2)
+        let files = lengths.map { length in (0..<length).map { _ in UInt8(truncatingIfNeeded: generator.next()) } }
+        let ranges = lengths.indices.map { lengths[..<$0].reduce(0, +)..<lengths[...$0].reduce(0, +) }
+        let stage = Stage(store: store)
+        try stage.write(batch: SharedBytes(files.flatMap { $0 }), files: ranges.filter { $0.count > 65_536 })
+        guard case .extents(let extents, _) = try stage.finish(inPlace: false, inlineLimit: 0) else {
+            Issue.record("the stage has no chunks")
+            return
+        }
+        var content = PackedContent(extents: extents)
+        for file in files where !file.isEmpty {
+            let stored = content.next(length: file.count)
+            guard case .extents(let parts, _) = stored,
+                case .bytes(let read) = try ContentReader(store: store).read(parts, under: [], at: 0, UInt32(file.count))
+            else {
+                Issue.record("chunks are missing")
+                return
+            }
+            #expect(read.readableBytesView.elementsEqual(file))
+            guard file.count > 65_536 else { continue }
+            let alone = Stage(store: store)
+            try alone.write(SharedBytes(file), at: 0, overwrites: false)
+            #expect(try alone.finish(inPlace: false, inlineLimit: 0) == stored)
+        }
+    }
 }

@@ -75,8 +75,9 @@ extension ChangeBatch.Action {
         func refusal(ofMode mode: UInt32) -> FileFailure? {
             mode <= 0o7777 ? nil : invalid("permissions \(mode) are out of range", "use at most 4095 (octal 7777)")
         }
-        guard length <= ChangeBatch.fileLimit else {
-            return ChangeBatch.failure(.tooLarge, "a file exceeds \(ChangeBatch.fileLimit) bytes", hint: "write that file by itself")
+        let limit = if case .fill = self { ChangeBatch.mountFileLimit } else { ChangeBatch.fileLimit }
+        guard length <= limit else {
+            return ChangeBatch.failure(.tooLarge, "a file exceeds \(limit) bytes", hint: "write that file by itself")
         }
         switch self {
         case .make(let path, let object, let inode, _):

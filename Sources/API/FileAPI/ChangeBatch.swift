@@ -3,12 +3,14 @@ package import Primitives
 /// Many small changes in one request. They are applied in order, up to the first that fails.
 ///
 /// The request's payload is the content of its `fill` and `put` changes, concatenated in order. The node stores the payload as a whole,
-/// so small files share chunks.
+/// so small files share chunks. A file over `fileLimit` gets the chunks that it would get by itself.
 package struct ChangeBatch: Hashable, Sendable {
     /// Limits: changes in a batch, bytes of its payload, and bytes of one file in it.
     package static let changeLimit = 1_024
     package static let contentLimit = 4 << 20
     package static let fileLimit = 64 << 10
+    /// The larger limit of one file for a volume's mount: in a `fill` (see `SessionStatus.acceptsLargeFills`) and in `readFiles`.
+    package static let mountFileLimit = 512 << 10
 
     package enum Action: Hashable, Sendable {
         /// Volumes only. As `FileOperation.make`, but the client chooses the number, from `InodeID.chosenNumbers`. A file is closed

@@ -287,6 +287,8 @@ package struct SessionStatus: Hashable, Sendable {
     package var reloads: UInt64?
     /// Whether the session accepts `batch` and `readFiles`.
     package var acceptsBatches = false
+    /// Volumes: whether every node accepts a `fill` of up to `ChangeBatch.mountFileLimit` bytes, as a successor session must.
+    package var acceptsLargeFills = false
     /// Volumes: no quota, limit or full disk is near, so a client may acknowledge changes before it sends them.
     package var hasRoom = false
     /// Resumable sessions: the client should take a new checkpoint, because its last one is unusable or keeps an old version.

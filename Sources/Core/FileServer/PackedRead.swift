@@ -10,14 +10,14 @@ package struct PackedRead: Sendable {
     package private(set) var extents: [Extent] = []
     package private(set) var length: UInt32 = 0
 
-    /// A nil path gets a nil slice.
-    package init(_ paths: [FilePath?], in tree: NamespaceTree) {
+    /// A nil path gets a nil slice, and so does a file of more than `fileLimit` bytes.
+    package init(_ paths: [FilePath?], in tree: NamespaceTree, fileLimit: Int = ChangeBatch.fileLimit) {
         slices = Array(repeating: nil, count: paths.count)
         var chunked: [(index: Int, size: UInt32, extents: [Extent])] = []
         var room = UInt64(ChangeBatch.contentLimit)
         for (index, path) in paths.enumerated() {
             guard let path, let file = try? tree.walk(path, followLast: false), file.type == .file,
-                file.size <= min(room, UInt64(ChangeBatch.fileLimit)), file.allocated >= file.size,
+                file.size <= min(room, UInt64(fileLimit)), file.allocated >= file.size,
                 (try? tree.xattrList(of: file.inode))?.isEmpty == true,
                 let content = try? tree.content(of: file.inode, offset: 0, length: UInt32(file.size))
             else { continue }

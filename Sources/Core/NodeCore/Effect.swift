@@ -34,6 +34,9 @@ package enum Effect: Sendable {
     /// `overwrites`: it begins within what the file has already. Such bytes are cut into fixed blocks,
     /// unless they go on where others have ended.
     case stageWrite(StageID, offset: UInt64, BufferID, overwrites: Bool, WaitToken)
+    /// The only write of a stage: a batch's payload, at `PackedContent.stageOffset`. Each of `files` is cut as a file of its own, so that
+    /// it is deduplicated. The bytes between them are cut into fixed blocks.
+    case stageBatch(StageID, BufferID, files: [Range<Int>], WaitToken)
     /// Chunk, hash, compress, append and fsync all that the stage holds, then forget the stage. What ends by `inlineLimit`
     /// comes back inline: the whole, or `inPlace` the patches that were written.
     /// `isAcknowledged`: a program may have been told that these writes succeeded, so they may use the disk's reserve.

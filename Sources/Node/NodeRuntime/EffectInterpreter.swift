@@ -70,6 +70,7 @@ final class EffectInterpreter: Sendable {
             log.append([LogRecord(group, .groupRemoved)]) { [snapshots] in snapshots.delete(group) }
         case .stageWrite(let stage, let offset, let buffer, let overwrites, let token):
             data.write(stage, offset: offset, buffer, overwrites: overwrites, token)
+        case .stageBatch(let stage, let buffer, let files, let token): data.writeBatch(stage, buffer, files: files, token)
         case .storeStage(let stage, let inPlace, let limit, let isAcknowledged, let token):
             data.store(stage, inPlace: inPlace, inlineLimit: limit, isAcknowledged: isAcknowledged, token)
         case .dropStage(let stage): data.drop(stage)

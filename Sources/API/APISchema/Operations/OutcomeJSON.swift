@@ -229,6 +229,7 @@ extension SessionStatus: JSONEncodable {
         writer.field("accepts_batches", acceptsBatches)
         writer.field("has_room", hasRoom)
         if wantsCheckpoint { writer.field("wants_checkpoint", true) }
+        if acceptsLargeFills { writer.field("accepts_large_fills", true) }
         if acceptsMountSteps { writer.field("accepts_mount_steps", true) }
         if keepsReceipts { writer.field("keeps_receipts", true) }
         if checksNames { writer.field("checks_names", true) }

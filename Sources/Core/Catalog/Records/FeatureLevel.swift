@@ -89,6 +89,8 @@ package struct FeatureLevel: Hashable, Comparable, Sendable, CustomStringConvert
     package static let trash = FeatureLevel(18)
     /// Snapshots of network file systems, and their schedules.
     package static let snapshots = FeatureLevel(18)
+    /// Batches of a volume's mount with files over 64 KiB. Any node may have to replay them from the mount's journal.
+    package static let largeFills = FeatureLevel(18)
 
     /// The level of a node that declares none: that of the first release.
     package static let baseline = FeatureLevel(4)

@@ -20,7 +20,11 @@ extension NodeState {
             let stage = identifiers.makeStage()
             let written = requests.begin(Step(.write, number), &progress)
             let stored = requests.begin(Step(.store, number), &progress)
-            deferred.append(.stageWrite(stage, offset: PackedContent.stageOffset, payload.buffer, overwrites: true, written))
+            if number == 0, case let files = Self.largeFiles(of: changes, from: Int(offset)), !files.isEmpty {
+                deferred.append(.stageBatch(stage, payload.buffer, files: files, written))
+            } else {
+                deferred.append(.stageWrite(stage, offset: PackedContent.stageOffset, payload.buffer, overwrites: true, written))
+            }
             deferred.append(.storeStage(stage, inPlace: false, inlineLimit: limit, isAcknowledged: isAcknowledged, stored))
         }
         var extents: [Extent] = []
@@ -36,5 +40,14 @@ extension NodeState {
         // A stage may write a large payload to chunks whatever its inline limit.
         return PackedContent(
             extents: extents, bytes: bytes, inlineLimit: bytes.isEmpty ? 0 : inlineLimit, start: PackedContent.stageOffset + offset)
+    }
+
+    /// The ranges of a payload that hold files which are too large to share chunks.
+    private static func largeFiles(of changes: [ChangeBatch.Change], from offset: Int) -> [Range<Int>] {
+        var end = offset
+        return changes.compactMap { change in
+            end += change.action.length
+            return change.action.length > ChangeBatch.fileLimit ? end - change.action.length..<end : nil
+        }
     }
 }

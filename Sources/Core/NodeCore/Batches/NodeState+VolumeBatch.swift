@@ -62,7 +62,8 @@ extension NodeState {
                     guard volume.use(path.base) else { return nil }
                     return FilePath(base: volume.numbers?.now(path.base) ?? path.base, components: path.components)
                 }
-                return PackedRead(current, in: volume.view)
+                let limit = volume.numbers == nil ? ChangeBatch.fileLimit : ChangeBatch.mountFileLimit
+                return PackedRead(current, in: volume.view, fileLimit: limit)
             }
         }
         guard let read = progress.session.packedRead else { throw .failure(unexpected(.readFiles(paths))) }

@@ -195,6 +195,7 @@ extension NodeState {
         // A client must not acknowledge changes that will be refused.
         if writeRefusal(session, on: volume.version) != nil { status.hasRoom = false }
         status.wantsCheckpoint = wantsCheckpoint(session)
+        status.acceptsLargeFills = volume.numbers != nil && supports(.largeFills)
         status.acceptsMountSteps = volume.numbers != nil && supports(.mountSteps)
         return status
     }

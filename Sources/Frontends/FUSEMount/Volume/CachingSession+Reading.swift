@@ -91,7 +91,7 @@ extension CachingSession {
     func openLocally(_ inode: InodeID) -> FileValue? {
         state.withLock { state in
             // A reload may have begun since the caller checked.
-            guard state.reloads == 0, let file = state.cache[inode], file.isSmallFile else { return nil }
+            guard state.reloads == 0, let file = state.cache[inode], file.isReadWithoutHandle else { return nil }
             return .opened(state.openLocally(inode, writes: false), file)
         }
     }
@@ -103,10 +103,15 @@ extension CachingSession {
         let found = state.withLock { state -> (inode: InodeID, content: ByteBuffer?)? in
             guard let file = state.files[handle], file.real == nil, !file.isLost else { return nil }
             if let content = state.queue.content(of: file.inode) { return (file.inode, content) }
-            guard !file.writes, state.cache[file.inode]?.isSmallFile == true else { return nil }
-            let content = state.cache.takeContent(of: file.inode, upTo: end)
-            if content == nil { state.credit.earn(missed: Int(length)) } else { state.credit.earn(hit: Int(length)) }
-            return (file.inode, content)
+            guard !file.writes, let known = state.cache[file.inode], known.isReadWithoutHandle else { return nil }
+            if let content = state.cache.takeContent(of: file.inode, upTo: end) {
+                state.credit.earn(hit: Int(length))
+                return (file.inode, content)
+            }
+            state.credit.earn(missed: Int(length))
+            // The rest of a larger file is a prefetch.
+            guard known.isSmallFile || offset == 0 && state.credit.spend(max(0, Int(known.size) - Int(length))) else { return nil }
+            return (file.inode, nil)
         }
         guard let found else { return nil }
         var (content, outcome) = (found.content, FileOutcome(value: .done, cost: OperationCost()))
@@ -135,17 +140,18 @@ extension CachingSession {
         state.withLock { state in
             // The wanted file comes last, so that an eviction spares it.
             for (file, slice) in zip(files, slices).reversed() {
-                guard let slice, let view = bytes.viewBytes(at: bytes.readerIndex + Int(slice.offset), length: Int(slice.length))
+                guard let slice, let part = bytes.getSlice(at: bytes.readerIndex + Int(slice.offset), length: Int(slice.length))
                 else { continue }
-                // A copy, because a slice would keep the whole reply in memory.
-                state.cache.learn(content: view.withUnsafeBytes { ByteBuffer(bytes: $0) }, of: file, asked: asked)
+                // A slice would keep the whole reply in memory.
+                let content = files.count == 1 ? part : part.withUnsafeReadableBytes { ByteBuffer(bytes: $0) }
+                state.cache.learn(content: content, of: file, asked: asked)
             }
         }
         return outcome
     }
 
     private static func filesToRead(with inode: InodeID, _ state: inout State) -> [InodeID] {
-        guard let directory = state.cache.directory(of: inode) else { return [inode] }
+        guard state.cache[inode]?.isSmallFile == true, let directory = state.cache.directory(of: inode) else { return [inode] }
         guard state.readDirectories.contains(directory) else {
             state.readDirectories = state.readDirectories.suffix(readDirectoryLimit - 1) + [directory]
             return [inode]

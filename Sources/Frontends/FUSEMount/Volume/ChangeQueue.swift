@@ -32,6 +32,9 @@ struct ChangeQueue {
         var isSealed = false
     }
 
+    /// The largest file that can gather here.
+    var fileLimit = ChangeBatch.fileLimit
+
     private var changes = CircularBuffer<ChangeBatch.Change>()
     private var files: [InodeID: NewFile] = [:]
     /// The queued changes that keep an orphan, by that object. Each is the value of `queued` that includes it.
@@ -84,7 +87,8 @@ struct ChangeQueue {
     mutating func write(_ data: ByteBuffer, at offset: UInt64, to inode: InodeID, time: WallTime) -> Int? {
         guard let index = files.index(forKey: inode), !files.values[index].isSealed else { return nil }
         let size = files.values[index].content.readableBytes
-        guard offset <= size, Int(offset) + data.readableBytes <= ChangeBatch.fileLimit, bytes < Self.contentLimit else {
+        // The files that are open when the queue becomes full can still be finished.
+        guard offset <= size, Int(offset) + data.readableBytes <= fileLimit, bytes < Self.contentLimit + ChangeBatch.contentLimit else {
             files.values[index].isSealed = true
             return nil
         }

@@ -215,6 +215,8 @@ struct SnapshotCache {
 }
 
 extension FileAttributes {
-    /// Whether `readFiles` returns its content.
+    /// Whether it is always read whole, and perhaps along with its neighbours.
     var isSmallFile: Bool { type == .file && size <= ChangeBatch.fileLimit }
+    /// Whether `readFiles` may return its content. Older nodes return only small files.
+    var isReadWithoutHandle: Bool { type == .file && size <= ChangeBatch.mountFileLimit }
 }

@@ -79,6 +79,16 @@ final class DataPlane: Sendable {
     }
 
     func write(_ id: StageID, offset: UInt64, _ buffer: BufferID, overwrites: Bool, _ token: WaitToken) {
+        write(id, buffer, token) { stage, bytes throws(StorageError) in try stage.write(bytes, at: offset, overwrites: overwrites) }
+    }
+
+    func writeBatch(_ id: StageID, _ buffer: BufferID, files: [Range<Int>], _ token: WaitToken) {
+        write(id, buffer, token) { stage, bytes throws(StorageError) in try stage.write(batch: bytes, files: files) }
+    }
+
+    private func write(
+        _ id: StageID, _ buffer: BufferID, _ token: WaitToken, _ body: @escaping @Sendable (Stage, SharedBytes) throws(StorageError) -> Void
+    ) {
         guard let bytes = buffers.shared(buffer) else {
             post(.stageWritten(token, ok: false, reason: "its data is no longer available"))
             return
@@ -87,7 +97,7 @@ final class DataPlane: Sendable {
         entry.queue.async { [self] in
             do throws(StorageError) {
                 entry.stage.usesReserve = mayUseReserve(bytes.count) && entry.stage.usesReserve
-                try entry.stage.write(bytes, at: offset, overwrites: overwrites)
+                try body(entry.stage, bytes)
                 post(.stageWritten(token, ok: true, reason: ""))
             } catch {
                 post(.stageFailed(token, error.failure(operation: "write")))

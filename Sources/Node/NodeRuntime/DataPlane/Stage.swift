@@ -79,6 +79,29 @@ final class Stage {
         }
     }
 
+    /// See `Effect.stageBatch`. `files` are in order.
+    func write(batch bytes: SharedBytes, files: [Range<Int>]) throws(StorageError) {
+        precondition(end == 0 && held.isEmpty, "a batch needs a stage of its own")
+        let start = PackedContent.stageOffset
+        let ingest = ChunkIngest(store, offset: start, keeps: true)
+        ingest.usesReserve = usesReserve
+        end = start + UInt64(bytes.count)
+        stream = Stream(start: start)
+        stream?.ingest = ingest
+        do throws(StorageError) {
+            var position = 0
+            for file in files + [bytes.count..<bytes.count] {
+                try insert(bytes[position..<file.lowerBound].array, at: start + UInt64(position))
+                try ingest.seek(to: start + UInt64(file.lowerBound))
+                try ingest.feed(bytes[file])
+                position = file.upperBound
+            }
+        } catch {
+            failure = error
+            throw error
+        }
+    }
+
     private func take(_ piece: Held) throws(StorageError) {
         // What is held came before this write, and must not be laid over it later.
         while let under = held.firstIndex(where: { $0.offset < piece.end && piece.offset < $0.end }) { try put(held.remove(at: under)) }
