@@ -12,6 +12,7 @@
 #include <sys/statvfs.h>
 #include <sys/syscall.h>
 #include <sys/sysmacros.h>
+#include <sys/xattr.h>
 #include <unistd.h>
 
 // Since libfuse 3.17, fuse_session_new is a function-like macro, which Swift cannot import.
@@ -26,6 +27,14 @@ static inline int atoll_fuse_reply_open(fuse_req_t request, uint64_t handle, int
     memset(&info, 0, sizeof info);
     info.fh = handle;
     info.keep_cache = keeps_cache != 0;
+    return fuse_reply_open(request, &info);
+}
+
+static inline int atoll_fuse_reply_opendir(fuse_req_t request, uint64_t handle, int keeps_listing) {
+    struct fuse_file_info info;
+    memset(&info, 0, sizeof info);
+    info.fh = handle;
+    info.keep_cache = info.cache_readdir = keeps_listing != 0;
     return fuse_reply_open(request, &info);
 }
 

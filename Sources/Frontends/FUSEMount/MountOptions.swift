@@ -14,6 +14,8 @@ package struct MountOptions: Sendable {
     package var fuseOptions: [String] = []
     /// The mount moves between versions while programs use it.
     package var follows = false
+    /// The mount shows one version of a volume for its whole life, so nothing that the kernel caches can become stale.
+    package var isPinned = false
     /// Read-only volumes: the disk cache keeps whole files, and the kernel reads them directly.
     package var usesPassthrough = false
     /// The directory that is the mount's root.

@@ -16,6 +16,7 @@ package final class MountedFiles: Sendable {
     let attributes: Attributes
     let xattrs: ExtendedAttributes
     let opens: OpenFiles
+    let implicitOpens: ImplicitOpens
     let ranges: FileRanges
 
     package init(endpoint: any MountableSession, options: MountOptions, chunks: ChunkCache? = nil) {
@@ -49,6 +50,7 @@ package final class MountedFiles: Sendable {
             calls: calls, inodes: inodes, kernel: kernel, policy: policy, names: names,
             reader: FileReader(calls, inodes, writer, closes, policy.locks, chunks: chunks, options: options), writer: writer,
             pages: PageGuard(writer, inodes, kernel, policy.locks), closes: closes, passthrough: passthrough)
+        implicitOpens = ImplicitOpens(opens)
         commits = Commits(files: opens, renewal: renewal, gate: ChangeGate(), options: options)
         inodes.perform.set { [weak self] in self?.perform($0) }
     }
@@ -75,7 +77,7 @@ package final class MountedFiles: Sendable {
     package func countUncachedChunks() async -> UInt64 { await reader.disk.chunks?.countNotKept() ?? 0 }
     package var hasWriters: Bool { inodes.with { !$0.opens.written.isEmpty } }
     /// Files and directories that programs have open.
-    package var openCount: Int { inodes.with { $0.opens.files.count } + directories.count }
+    package var openCount: Int { max(0, inodes.with { $0.opens.files.count } - implicitOpens.count) + directories.count }
 
     /// `report` is called once, with the id of the first process that requests a lock on a volume.
     package func onFirstLock(_ report: @escaping @Sendable (Int32) -> Void) { (locks as? VolumeLocks)?.firstUse.set(report) }

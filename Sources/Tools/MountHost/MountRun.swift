@@ -94,6 +94,7 @@ package struct MountRun: Sendable {
         var options = FUSEMount.MountOptions(kind: found.id.kind, source: "\(found.id.kind.word)/\(found.label)")
         (options.region, options.home) = (endpoint.nodes.region, found.location)
         options.readOnly = settings.readOnly || settings.at != nil
+        options.isPinned = settings.at != nil && !settings.follows && found.id.kind == .volume
         options.localLocks = settings.localLocks
         options.refusesLocks = settings.refuseLocks
         (options.group, options.follows, options.usesPassthrough) = (settings.group, settings.follows, settings.usesPassthrough)

@@ -24,11 +24,12 @@ struct OpenFiles: Sendable {
     let closes: Closes
     let passthrough: Passthrough?
 
-    /// When it returns, the kernel has the size of the file that it opens, and none of its older pages.
-    func open(_ number: UInt64, flags: Int32, thread: Int32 = 0) async throws(FileFailure) -> Opened {
+    /// When it returns, the kernel has the size of the file that it opens, and none of its older pages. `isForRead` leaves the kernel alone: a
+    /// READ holds its pages locked, and an invalidation would wait for them.
+    func open(_ number: UInt64, flags: Int32, thread: Int32 = 0, isForRead: Bool = false) async throws(FileFailure) -> Opened {
         let access = Access(flags: flags)
         if access.writes { writer.budget.prepare() }
-        try await policy.willOpen(number)
+        if !isForRead { try await policy.willOpen(number) }
         // A failure ends with the last close, which this open may have overtaken.
         if inodes[number]?.failure != nil { for closing in closes.of(number) { await closing.isOver.wait() } }
         try inodes.with { table throws(FileFailure) in try table.beginUse(number, access) }
@@ -43,6 +44,7 @@ struct OpenFiles: Sendable {
             try await policy.open(number, at: inodes[number]?.place ?? name, writes: access.writes, thread: thread)
         }
         if let early { reader.early.keep(early, for: opened.handle) }
+        guard !isForRead else { return opened }
         do throws(FileFailure) {
             try await kernel.reconcile(number)
             opened.backingID = try await passthrough?.admit(opened.handle)

@@ -7,6 +7,11 @@ import Primitives
 extension FUSEOperations {
     static func addFiles(_ table: inout fuse_lowlevel_ops) {
         table.open = { request, number, info in
+            // After ENOSYS the kernel sends no more of these, and keeps its pages from one open to the next.
+            guard !FUSESession.of(request!).skipsOpens.load(ordering: .relaxed) else {
+                fuse_reply_err(request, ENOSYS)
+                return
+            }
             let flags = info!.pointee.flags
             var subject = RequestSubject(.open, UInt64(number), detail: .opens(writing: flags & O_ACCMODE != O_RDONLY))
             subject.appends = flags & O_APPEND != 0
@@ -29,17 +34,26 @@ extension FUSEOperations {
             let (number, handle, offset, length) = (UInt64(number), info!.pointee.fh, UInt64(offset), UInt32(clamping: size))
             let session = FUSESession.of(request!)
             let (files, subject) = (session.files, RequestSubject(.read, number, detail: .at(offset)))
+            let (thread, isSlow) = (fuse_req_ctx(request)?.pointee.pid ?? 0, size > ChangeBatch.fileLimit || files.hasDiskCache)
+            guard handle != ImplicitOpens.handle else {
+                if let kept = files.implicitOpens.readCached(number, offset: offset, length: length, thread: thread) {
+                    return session.answer(request!, subject, kept)
+                }
+                session.carryOut(request!, subject, isSlow: isSlow) { asked throws(FileFailure) in
+                    asked.reply(try await files.implicitOpens.read(number, offset: offset, length: length, thread: thread))
+                }
+                return
+            }
             files.opens.passthrough?.didRead(number, bytes: size)
             files.inodes.with { $0.willRead(handle, upTo: offset + UInt64(length)) }
             // Only a direct read names a lock owner (`fuse_direct_io` in fs/fuse/file.c). It fills no page.
-            let (fillsPages, thread) = (info!.pointee.lock_owner == 0, fuse_req_ctx(request)?.pointee.pid ?? 0)
+            let fillsPages = info!.pointee.lock_owner == 0
             let transfer = fillsPages ? files.pages.beginPageRead(number, offset: offset, length: size, thread: thread) : nil
             if let kept = files.reader.readCached(handle, offset: offset, length: length) {
                 session.answer(request!, subject, kept)
                 transfer?.isAnswered.end()
                 return
             }
-            let isSlow = size > ChangeBatch.fileLimit || files.hasDiskCache
             let isAccepted = session.carryOut(request!, subject, isSlow: isSlow) { asked throws(FileFailure) in
                 defer { transfer?.isAnswered.end() }
                 asked.reply(try await files.reader.read(handle, offset: offset, length: length))
@@ -69,6 +83,10 @@ extension FUSEOperations {
         }
 
         table.flush = { request, number, info in
+            guard !FUSESession.of(request!).shortcuts.skipsFlush else {
+                fuse_reply_err(request, ENOSYS)
+                return
+            }
             let (handle, owner) = (info!.pointee.fh, info!.pointee.lock_owner)
             FUSESession.of(request!).carryOut(request!, .init(.flush, UInt64(number)), isRelease: true) { asked throws(FileFailure) in
                 try await asked.session.files.opens.close(handle, owner: owner)

@@ -46,6 +46,11 @@ enum FUSEOperations {
         // with that (libfuse, FUSE_CAP_POSIX_ACL and FUSE_CAP_DONT_MASK).
         let wanted = FUSESession.knowsAllUsers ? [FUSE_CAP_POSIX_ACL, FUSE_CAP_DONT_MASK] : [FUSE_CAP_DONT_MASK]
         for flag in wanted { connection.pointee.want |= UInt32(flag) & connection.pointee.capable }
+        if session.shortcuts.keepsListings { connection.pointee.want |= UInt32(FUSE_CAP_CACHE_SYMLINKS) & connection.pointee.capable }
+        if session.shortcuts.skipsOpens, connection.pointee.capable & UInt32(FUSE_CAP_NO_OPEN_SUPPORT) != 0 {
+            connection.pointee.want &= ~UInt32(FUSE_CAP_POSIX_LOCKS | FUSE_CAP_FLOCK_LOCKS)
+            session.skipsOpens.store(true, ordering: .relaxed)
+        }
         session.isAnsweringInit.store(true, ordering: .relaxed)
         connection.pointee.max_write = 1 << 20
         connection.pointee.max_readahead = UInt32(session.options.kernelReadahead)

@@ -72,7 +72,8 @@ struct FUSERequest: @unchecked Sendable {
     }
 
     func reply(directory handle: UInt64) {
-        if atoll_fuse_reply_open(replying, handle, 0) != 0 { files.directories.release(handle) }
+        let status = atoll_fuse_reply_opendir(replying, handle, session.shortcuts.keepsListings ? 1 : 0)
+        if status != 0 { files.directories.release(handle) }
     }
 
     func reply(_ attributes: FileAttributes, for seconds: Double) {

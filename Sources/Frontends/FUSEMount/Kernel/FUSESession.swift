@@ -25,6 +25,9 @@ package final class FUSESession: @unchecked Sendable {
     let tasks = RequestTasks()
     let log: RequestLog
     let probe: SizeProbe
+    let shortcuts: KernelShortcuts
+    /// Set at INIT, if `shortcuts` and the kernel allow it.
+    let skipsOpens = Atomic(false)
     /// Kept alive for the C side, which has a pointer to it.
     private var session: OpaquePointer?
     private var operations = fuse_lowlevel_ops()
@@ -36,6 +39,7 @@ package final class FUSESession: @unchecked Sendable {
 
     package init(files: MountedFiles, mountPoint: String, accessLog: AccessLog? = nil, recorder: MountRecorder? = nil) {
         log = RequestLog(accessLog: accessLog, recorder: recorder)
+        shortcuts = KernelShortcuts(files.options, isObserved: accessLog != nil || recorder != nil)
         self.files = files
         options = files.options
         self.mountPoint = mountPoint
