@@ -181,7 +181,7 @@ let package = Package(
 
         .target(name: "DashboardAssets", path: "Sources/Frontends/DashboardAssets", exclude: ["static", "templates"]),
         module(.frontends, "Dashboard", ["DashboardAssets", mustache]),
-        module(.frontends, "FUSEMount", ["CFuse", "Primitives", "FileAPI", "FileService", "FileTrace", nioCore]),
+        module(.frontends, "FUSEMount", ["CFuse", "Primitives", "Chunks", "FileAPI", "FileService", "FileTrace", nioCore]),
         module(
             .frontends, "HTTPAPI",
             [

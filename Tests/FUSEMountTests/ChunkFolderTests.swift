@@ -64,6 +64,24 @@ final class ScratchFolder: Sendable {
         #expect(folder.find(chunk) == bytes)
     }
 
+    @Test func theHashDecidesIfTheChecksumDiffers() throws {
+        let folder = try ChunkFolder(scratch.path, limit: 16 << 20)
+        let (bytes, chunk) = chunk(3)
+        folder.keep(bytes, as: chunk.id)
+        let file = try #require(CacheDescriptor(scratch.files[0].path, O_RDONLY))
+        let checksum = file.attribute(ChunkFolder.checksumAttribute)
+        file.setAttribute(ChunkFolder.checksumAttribute, to: 1)
+        #expect(folder.find(chunk) == bytes && file.attribute(ChunkFolder.checksumAttribute) == checksum)
+    }
+
+    @Test func anIntactFileUnderAnotherNameIsNotServed() throws {
+        let folder = try ChunkFolder(scratch.path, limit: 16 << 20)
+        for (bytes, chunk) in [chunk(4), chunk(5)] { folder.keep(bytes, as: chunk.id) }
+        let paths = scratch.files.map(\.path)
+        #expect(rename(paths[0], paths[1]) == 0)
+        #expect(folder.find(chunk(4).reference) == nil && folder.find(chunk(5).reference) == nil && folder.damaged == 1)
+    }
+
     /// The least recently used ones give way.
     @Test func itIsBounded() throws {
         let limit = 4 << 20

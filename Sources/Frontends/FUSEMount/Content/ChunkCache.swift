@@ -96,20 +96,15 @@ package final class ChunkCache: Sendable {
     ) async throws(FileFailure) -> ByteBuffer? {
         var whole = Assembly(range.clamped(to: 0..<list.size))
         let wanted = whole.range
-        guard !wanted.isEmpty else { return whole.bytes }
+        guard !wanted.isEmpty else { return ByteBuffer() }
         var pieces = begin(list.extents.filter { $0.offset < wanted.upperBound && $0.end > wanted.lowerBound })
         // Others wait for them, whatever becomes of this request.
         defer { for piece in pieces { if case .owed(let load) = piece.source { end(load, nil) } } }
 
-        for index in pieces.indices {
-            switch pieces[index].source {
-            case .owed(let load):
-                guard let bytes = await stored(pieces[index].extent.chunk) else { continue }
-                end(load, bytes)
-                pieces[index].source = .here(bytes)
-            case .part: if let bytes = await stored(pieces[index].extent.chunk) { pieces[index].source = .here(bytes) }
-            case .coming, .here, .read: break
-            }
+        let sought = pieces.indices.filter { if case .coming = pieces[$0].source { false } else { true } }
+        for case (let index, let bytes?) in zip(sought, await stored(sought.map { pieces[$0].extent.chunk })) {
+            if case .owed(let load) = pieces[index].source { end(load, bytes) }
+            pieces[index].source = .here(bytes)
         }
         for part in Self.missing(pieces, in: wanted) {
             let bytes = try await ask(part)
@@ -215,26 +210,37 @@ package final class ChunkCache: Sendable {
         }
     }
 
-    private func stored(_ chunk: ChunkReference) async -> ByteBuffer? {
-        let queue = readers[Int(chunk.id.words.0 % UInt64(readers.count))]
-        let bytes = await withCheckedContinuation { (done: CheckedContinuation<ByteBuffer?, Never>) in
-            queue.async { [folder] in done.resume(returning: folder.find(chunk)) }
+    /// Reads the chunks from the disk, all in one turn of a queue. A missing one is nil.
+    private func stored(_ chunks: [ChunkReference]) async -> [ByteBuffer?] {
+        guard let first = chunks.first else { return [] }
+        let queue = readers[Int(first.id.words.0 % UInt64(readers.count))]
+        let found = await withCheckedContinuation { (done: CheckedContinuation<[ByteBuffer?], Never>) in
+            queue.async { [folder] in done.resume(returning: chunks.map(folder.find)) }
         }
-        guard let bytes else { return nil }
-        state.withLock { $0.found = ($0.found.chunks + 1, $0.found.bytes + UInt64(bytes.readableBytes)) }
-        RequestTrace.current?.foundChunk()
-        return bytes
+        for case let bytes? in found {
+            state.withLock { $0.found = ($0.found.chunks + 1, $0.found.bytes + UInt64(bytes.readableBytes)) }
+            RequestTrace.current?.foundChunk()
+        }
+        return found
     }
 }
 
 /// The answer to a request, as its parts come.
 private struct Assembly {
     let range: Range<UInt64>
-    private(set) var bytes: ByteBuffer
+    private var parts: [(offset: UInt64, bytes: ByteBuffer)] = []
 
-    init(_ range: Range<UInt64>) {
-        self.range = range
-        bytes = ByteBuffer(repeating: 0, count: range.count)
+    init(_ range: Range<UInt64>) { self.range = range }
+
+    /// Nil unless the parts cover the range exactly. A single part is not copied.
+    var bytes: ByteBuffer? {
+        if parts.count == 1, parts[0].bytes.readableBytes == range.count { return parts[0].bytes }
+        var whole = ByteBufferAllocator().buffer(capacity: range.count)
+        for part in parts.sorted(by: { $0.offset < $1.offset }) {
+            guard part.offset == range.lowerBound + UInt64(whole.readableBytes) else { return nil }
+            whole.writeImmutableBuffer(part.bytes)
+        }
+        return whole.readableBytes == range.count ? whole : nil
     }
 
     /// `part` is what the file has from `offset` on; what lies beyond the request is left out.
@@ -243,7 +249,7 @@ private struct Assembly {
         guard !place.isEmpty, let slice = part.getSlice(at: part.readerIndex + Int(place.lowerBound - offset), length: place.count) else {
             return
         }
-        bytes.setBuffer(slice, at: Int(place.lowerBound - range.lowerBound))
+        parts.append((place.lowerBound, slice))
     }
 
     mutating func take(_ chunk: ByteBuffer, as extent: Extent) {

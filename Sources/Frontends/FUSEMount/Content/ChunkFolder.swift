@@ -1,18 +1,21 @@
 import CFuse
+import Chunks
 import Glibc
 import NIOCore
 import Primitives
 import Synchronization
 
 /// Chunks as files of a directory on this machine's disk: what mounts keep of what they have read. Nothing relies on it. What is
-/// read is hashed first, and removed where it is not what its name says; what can not be written is not kept. So there is no index, no
+/// read is verified, and removed where it is not what its name says; what can not be written is not kept. So there is no index, no
 /// lock and no sync: it is right whatever became of the processes that wrote it, and the mounts of a user may share it.
 ///
 /// `DIR/chunks-1/ab/ab12…` has the raw bytes of the chunk of that id; its time of modification tells when it was used last. A file begins
-/// as `new-…`, and gets its name when it is whole.
+/// as `new-…`, and gets its name when it is whole. An extended attribute has its CRC-64, which is several times faster to verify than
+/// its hash. If that is missing or differs, the hash decides.
 final class ChunkFolder: Sendable {
     /// How exactly the last use of a chunk is known, in seconds.
     private static let useGrain = 60
+    static let checksumAttribute = "user.atoll.crc64"
 
     let space: CacheSpace
     /// Files that were not what their names say, and chunks that were not kept.
@@ -38,7 +41,7 @@ final class ChunkFolder: Sendable {
     func find(_ chunk: ChunkReference) -> ByteBuffer? {
         guard let file = CacheDescriptor(place(of: chunk.id), O_RDONLY) else { return nil }
         guard let status = file.status, status.st_size == Int(chunk.length), let bytes = file.read(Int(chunk.length)),
-            bytes.isContent(of: chunk)
+            verify(bytes, of: file, as: chunk)
         else {
             remove(chunk.id)
             counts.withLock { $0.damaged += 1 }
@@ -46,6 +49,19 @@ final class ChunkFolder: Sendable {
         }
         if time(nil) - status.st_mtim.tv_sec > Self.useGrain { _ = file.setTimes(used: CacheDescriptor.now, modified: CacheDescriptor.now) }
         return bytes
+    }
+
+    private func verify(_ bytes: ByteBuffer, of file: CacheDescriptor, as chunk: ChunkReference) -> Bool {
+        let checksum = Self.checksum(bytes, chunk.id)
+        if file.attribute(Self.checksumAttribute) == checksum { return true }
+        guard bytes.isContent(of: chunk) else { return false }
+        file.setAttribute(Self.checksumAttribute, to: checksum)
+        return true
+    }
+
+    /// It depends on the id, so that a file under another chunk's name does not match.
+    private static func checksum(_ bytes: ByteBuffer, _ id: ChunkID) -> UInt64 {
+        bytes.withUnsafeReadableBytes { CRC64.checksum($0, after: id.words.0) }
     }
 
     func contains(_ id: ChunkID) -> Bool { access(place(of: id), F_OK) == 0 }
@@ -66,7 +82,8 @@ final class ChunkFolder: Sendable {
     }
 
     private func write(_ bytes: ByteBuffer, _ temporary: String, _ id: ChunkID) -> Bool {
-        guard CacheDescriptor(temporary, O_WRONLY | O_CREAT | O_EXCL)?.write(bytes) == true else { return false }
+        guard let file = CacheDescriptor(temporary, O_WRONLY | O_CREAT | O_EXCL), file.write(bytes) else { return false }
+        file.setAttribute(Self.checksumAttribute, to: Self.checksum(bytes, id))
         if rename(temporary, place(of: id)) == 0 { return true }
         // The first of its folder.
         guard errno == ENOENT, mkdir(folder(of: id), 0o700) == 0 || errno == EEXIST else { return false }

@@ -29,6 +29,17 @@ final class CacheDescriptor: Sendable {
 
     func setTimes(used: timespec, modified: timespec) -> Bool { futimens(number, [used, modified]) == 0 }
 
+    /// An extended attribute of 8 bytes, big-endian.
+    func attribute(_ name: String) -> UInt64? {
+        var value: UInt64 = 0
+        return fgetxattr(number, name, &value, 8) == 8 ? UInt64(bigEndian: value) : nil
+    }
+
+    /// Does nothing on a file system without extended attributes.
+    func setAttribute(_ name: String, to value: UInt64) {
+        withUnsafeBytes(of: value.bigEndian) { _ = fsetxattr(number, name, $0.baseAddress, 8, 0) }
+    }
+
     /// Returns false instead of waiting.
     func lock(exclusive: Bool) -> Bool { atoll_try_flock(number, exclusive ? LOCK_EX : LOCK_SH) == 0 }
 
