@@ -1,4 +1,4 @@
-"""The cluster of bench_weights.py: one volume, its mount, and their traffic and memory."""
+"""The cluster of bench_weights.py and bench_datasets.py: one file system, its mount, and their traffic and memory."""
 
 import contextlib
 import functools
@@ -19,9 +19,9 @@ TIMEOUT_S = 600
 
 
 class Cluster:
-    def __init__(self, program: str, scratch: Path, nodes: int) -> None:
-        self.scratch, self.point, self.regions = scratch, scratch / "mount", REGIONS[:nodes]
-        self._program, self._directory = program, scratch / "cluster"
+    def __init__(self, program: str, scratch: Path, regions: int, kind: str) -> None:
+        self.scratch, self.point, self.regions = scratch, scratch / "mount", REGIONS[:regions]
+        self._program, self._directory, self._source = program, scratch / "cluster", f"{kind}/bench"
         self._variables = {name: value for name, value in os.environ.items() if not name.startswith("ATOLL_")}
         self._variables["ATOLL_CLUSTER"] = str(self._directory)
 
@@ -37,15 +37,15 @@ class Cluster:
 
     @contextlib.contextmanager
     def mounted(self, region: str = REGIONS[0], *options: str, point: Path | None = None) -> Iterator[int]:
-        """Mounts the volume, by default on `self.point`, and yields the mount's process id."""
+        """Mounts the file system, by default on `self.point`, and yields the mount's process id."""
         point = point or self.point
         point.mkdir(exist_ok=True)
-        command = [self._program, "mount", "volume/bench", str(point), "--region", region, "--foreground", "--end-with-input", *options]
+        command = [self._program, "mount", self._source, str(point), "--region", region, "--foreground", "--end-with-input", *options]
         with subprocess.Popen(command, env=self._variables, stdin=subprocess.PIPE, stdout=subprocess.DEVNULL) as mount:
             deadline = time.monotonic() + TIMEOUT_S
             while not point.is_mount():
                 if mount.poll() is not None or time.monotonic() > deadline:
-                    raise RuntimeError(f"cannot mount the volume on {point}")
+                    raise RuntimeError(f"cannot mount {self._source} on {point}")
                 time.sleep(0.02)
             yield mount.pid
             self.run("unmount", point)
@@ -75,12 +75,15 @@ class Cluster:
 
 
 @contextlib.contextmanager
-def running_cluster(program: str, nodes: int, region_map: str = "none") -> Iterator[Cluster]:
+def running_cluster(
+    program: str, regions: int, region_map: str = "none", *, kind: str = "volume", nodes_per_region: int = 1
+) -> Iterator[Cluster]:
     with tempfile.TemporaryDirectory(prefix="atoll-weights-") as scratch:
-        cluster = Cluster(program, Path(scratch), nodes)
+        cluster = Cluster(program, Path(scratch), regions, kind)
         try:
-            cluster.run("up", "--detach", "--map", region_map, "--regions", ",".join(cluster.regions))
-            cluster.run("volume", "create", "bench")
+            shape = ["--regions", ",".join(cluster.regions), "--nodes-per-region", str(nodes_per_region)]
+            cluster.run("up", "--detach", "--map", region_map, *shape)
+            cluster.run(kind, "create", "bench")
             yield cluster
         finally:
             cluster.run("down")
