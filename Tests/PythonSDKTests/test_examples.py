@@ -7,6 +7,8 @@ import json
 import re
 import sqlite3
 import subprocess
+import sys
+import tempfile
 import threading
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing, contextmanager
@@ -198,6 +200,28 @@ def test_a_sharded_model_loads_in_another_region(run, tmp_path):
 @pytest.mark.long
 def test_a_published_model_is_downloaded_by_name(run):
     assert "all 104 tensors are equal" in run("model_weights", "--model", "sentence-transformers/all-MiniLM-L6-v2")
+
+
+@pytest.fixture
+def training_packages(monkeypatch):
+    """PyTorch can take gigabytes, so it is installed for one test and not in the tests' environment."""
+    with tempfile.TemporaryDirectory() as packages:
+        install = [sys.executable, "-m", "pip", "install", "--quiet", "--no-compile", "--target", packages]
+        subprocess.run([*install, "-r", EXAMPLES / "requirements-training.txt"], check=True)
+        monkeypatch.setenv("PYTHONPATH", packages, prepend=":")
+        yield
+
+
+@pytest.mark.long
+@pytest.mark.timeout(1200)
+def test_a_data_loader_trains_on_three_layouts_in_another_region(run, training_packages):
+    output = run("training", "--samples", 200, "--workers", 2)
+    assert f"in three layouts from {REGIONS[0]}; samples/s in {REGIONS[-1]}" in output
+    rows = re.findall(r"(\w+) +(\d) +\d+ +\d+ +[\d.]+ +(\d+)%", output)
+    assert [row[:2] for row in rows] == [(layout, epoch) for layout in ("folder", "tar", "arrow") for epoch in "123"]
+    # Guessing among five classes scores 20%.
+    assert all(int(accuracy) > 60 for _, epoch, accuracy in rows if epoch == "3"), output
+    assert "every epoch delivered exactly the 200 samples" in output
 
 
 @pytest.mark.long
