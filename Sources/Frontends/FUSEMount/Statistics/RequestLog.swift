@@ -79,6 +79,11 @@ package final class RequestLog: Sendable {
     struct CallerCount {
         var name: String
         var totals = RequestTotals()
+
+        mutating func add(as name: String, _ took: Duration, _ error: Int32, _ trace: RequestTrace.Counts) {
+            self.name = name
+            totals.add(took, error, trace)
+        }
     }
 
     private struct State {
@@ -107,29 +112,30 @@ package final class RequestLog: Sendable {
         words: (RequestSubject) -> String
     ) {
         let key = CallerKey(process: process, request: subject.request)
-        let cost = RequestTotals(took, error, trace)
-        let known = state.withLock { $0.callers[key].map { ($0.name, $0.totals.requests) } }
+        let counts = trace.counts
+        let known = state.withLock { state in
+            state.callers.index(forKey: key).map { (state.callers.values[$0].name, state.callers.values[$0].totals.requests) }
+        }
         // A process has another name after exec(2): it is looked at again as its count doubles.
         let name = known.flatMap { $0.1 & ($0.1 - 1) == 0 ? nil : $0.0 } ?? Self.name(of: process) ?? known?.0 ?? "?"
         let entry = Entry(
             subject: subject, process: process, processName: name, began: began, took: took, error: error, trace: trace)
         state.withLock { state in
-            state.totals[subject.request, default: RequestTotals()] += cost
-            state.cost.wideAreaBytes += cost.wideAreaBytes
+            state.totals[subject.request, default: RequestTotals()].add(took, error, counts)
+            state.cost.wideAreaBytes += counts.cost.wideAreaBytes
             if subject.request != .readahead, subject.request != .writebehind, subject.request != .release {
-                state.cost.roundTrips += cost.roundTrips
-                state.cost.refusals += UInt64(trace.steps.count { $0.refusal != nil })
+                state.cost.roundTrips += UInt64(counts.cost.wideAreaRoundTrips)
+                state.cost.refusals += UInt64(counts.refused)
             }
             if error == 0, subject.releasesLockFile { state.lockFiles += 1 }
             if error == 0, subject.appends { state.appends += 1 }
-            if state.callers[key] == nil, state.callers.count >= Self.callerLimit,
+            if state.callers.count >= Self.callerLimit, state.callers[key] == nil,
                 let idlest = state.callers.min(by: { $0.value.totals.microseconds < $1.value.totals.microseconds })
             {
                 state.callers[idlest.key] = nil
             }
-            state.callers[key, default: CallerCount(name: name)].name = name
-            state.callers[key]?.totals += cost
-            if trace.waited || error != 0 && error != ENOENT && error != ENODATA {
+            state.callers[key, default: CallerCount(name: name)].add(as: name, took, error, counts)
+            if counts.hasWaited || error != 0 && error != ENOENT && error != ENODATA {
                 state.waited.add(entry)
             } else {
                 state.others.add(entry)

@@ -27,21 +27,22 @@ package struct RequestTotals: Codable, Sendable {
 
     package init() {}
 
-    init(_ took: Duration, _ error: Int32, _ trace: RequestTrace) {
-        let cost = trace.cost
-        requests = 1
-        failures = error == 0 ? 0 : 1
-        microseconds = UInt64(max(0, took.inNanoseconds / 1_000))
-        bytes = trace.bytes
-        operations = UInt64(trace.operations)
-        roundTrips = UInt64(cost.wideAreaRoundTrips)
-        wideAreaBytes = cost.wideAreaBytes
-        wideAreaMicroseconds = cost.wideAreaRoundTrips > 0 || cost.chunksFromAfar > 0 ? microseconds : 0
-        fetching = cost.chunksFromRegion + cost.chunksFromAfar > 0 ? 1 : 0
-        chunksFromRegion = UInt64(cost.chunksFromRegion)
-        chunksFromAfar = UInt64(cost.chunksFromAfar)
-        repeats = UInt64(trace.repeats)
-        latencies = [Self.bucket(microseconds): 1]
+    /// Counts one request. It runs twice for each, so it does not allocate.
+    mutating func add(_ took: Duration, _ error: Int32, _ trace: RequestTrace.Counts) {
+        let (cost, spent) = (trace.cost, UInt64(max(0, took.inNanoseconds / 1_000)))
+        requests &+= 1
+        if error != 0 { failures &+= 1 }
+        microseconds &+= spent
+        bytes &+= trace.bytes
+        operations &+= UInt64(trace.operations)
+        roundTrips &+= UInt64(cost.wideAreaRoundTrips)
+        wideAreaBytes &+= cost.wideAreaBytes
+        if cost.wideAreaRoundTrips > 0 || cost.chunksFromAfar > 0 { wideAreaMicroseconds = (wideAreaMicroseconds ?? 0) &+ spent }
+        if cost.chunksFromRegion + cost.chunksFromAfar > 0 { fetching &+= 1 }
+        chunksFromRegion &+= UInt64(cost.chunksFromRegion)
+        chunksFromAfar &+= UInt64(cost.chunksFromAfar)
+        repeats &+= UInt64(trace.repeats)
+        latencies[Self.bucket(spent), default: 0] &+= 1
     }
 
     /// Four to each doubling, so that what is told of a latency is at most a fifth off.
@@ -59,7 +60,6 @@ package struct RequestTotals: Codable, Sendable {
         return filled.last.map { Self.milliseconds($0.key) }
     }
 
-    /// In place: it is done for each request, twice.
     package static func += (sum: inout RequestTotals, other: RequestTotals) {
         sum.requests &+= other.requests
         sum.failures &+= other.failures

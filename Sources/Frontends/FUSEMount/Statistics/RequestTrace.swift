@@ -23,14 +23,23 @@ package final class RequestTrace: Sendable {
     /// Steps and refusals that are kept of one request; a wait of hours has more.
     private static let limit = 16
 
-    private struct State {
-        var steps: [Step] = []
+    struct Counts {
         var cost = OperationCost()
         var operations = 0
-        var refusals: [String] = []
+        /// Operations that were answered with a refusal.
+        var refused = 0
         var repeats = 0
         var bytes: UInt64 = 0
         var chunks = 0
+
+        /// Whether the request waited for another region, for chunks, or for a node that was unavailable.
+        var hasWaited: Bool { repeats > 0 || cost != OperationCost() }
+    }
+
+    private struct State {
+        var steps: [Step] = []
+        var refusals: [String] = []
+        var counts = Counts()
     }
 
     package let began = ContinuousClock.now
@@ -43,9 +52,10 @@ package final class RequestTrace: Sendable {
     ) {
         let after = ContinuousClock.now - began
         state.withLock { state in
-            state.operations += 1
-            state.cost = state.cost + cost
+            state.counts.operations += 1
+            state.counts.cost = state.counts.cost + cost
             guard state.steps.count < Self.limit else { return }
+            if refusal != nil { state.counts.refused += 1 }
             state.steps.append(
                 Step(name: operation.name, cost: cost, waits: waits, refusal: refusal?.cause, node: node, endedAfter: after))
         }
@@ -54,27 +64,26 @@ package final class RequestTrace: Sendable {
     /// It could not be done for now, and is tried again.
     package func repeats(because failure: FileFailure) {
         state.withLock { state in
-            state.repeats += 1
+            state.counts.repeats += 1
             guard state.refusals.count < Self.limit, state.refusals.last != failure.cause else { return }
             state.refusals.append(failure.cause)
         }
     }
 
     /// Content that was read or written.
-    func moved(_ bytes: Int) { state.withLock { $0.bytes += UInt64(bytes) } }
+    func moved(_ bytes: Int) { state.withLock { $0.counts.bytes += UInt64(bytes) } }
 
     /// A chunk was on this machine's disk.
-    func foundChunk() { state.withLock { $0.chunks += 1 } }
+    func foundChunk() { state.withLock { $0.counts.chunks += 1 } }
 
     package var steps: [Step] { state.withLock { $0.steps } }
     package var refusals: [String] { state.withLock { $0.refusals } }
-    package var repeats: Int { state.withLock { $0.repeats } }
-    package var cost: OperationCost { state.withLock { $0.cost } }
+    var counts: Counts { state.withLock { $0.counts } }
+    package var repeats: Int { counts.repeats }
+    package var cost: OperationCost { counts.cost }
     /// Operations that were answered.
-    package var operations: Int { state.withLock { $0.operations } }
-    package var bytes: UInt64 { state.withLock { $0.bytes } }
+    package var operations: Int { counts.operations }
+    package var bytes: UInt64 { counts.bytes }
     /// Chunks that were on this machine's disk.
-    var chunksFound: Int { state.withLock { $0.chunks } }
-    /// For another region, for chunks, or for something that was away.
-    var waited: Bool { state.withLock { $0.repeats > 0 || $0.cost != OperationCost() } }
+    var chunksFound: Int { counts.chunks }
 }

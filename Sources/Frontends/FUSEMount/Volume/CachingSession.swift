@@ -166,20 +166,20 @@ package final class CachingSession: MountableSession {
     // MARK: Validity
 
     /// Whether the cache is in use. Empties it first if the session has moved to another snapshot.
-    var isCaching: Bool {
-        let snapshot = inner.snapshot
-        return state.withLock { state in
-            guard snapshot.epoch > state.epoch else { return snapshot.acceptsBatches && state.reloads == 0 }
-            (state.epoch, state.snapshot.view) = (snapshot.epoch, UInt32(truncatingIfNeeded: snapshot.view))
-            state.reset(afterLoss: exchange(&state.losses, with: snapshot.losses) < snapshot.losses)
-            return snapshot.acceptsBatches && state.reloads == 0
-        }
-    }
+    var isCaching: Bool { catchUp().isCaching }
 
     /// While this stays the same, files change only through the kernel.
-    var current: Snapshot {
-        _ = isCaching
-        return state.withLock { $0.snapshot }
+    var current: Snapshot { catchUp().snapshot }
+
+    private func catchUp() -> (snapshot: Snapshot, isCaching: Bool) {
+        let snapshot = inner.snapshot
+        return state.withLock { state in
+            if snapshot.epoch > state.epoch {
+                (state.epoch, state.snapshot.view) = (snapshot.epoch, UInt32(truncatingIfNeeded: snapshot.view))
+                state.reset(afterLoss: exchange(&state.losses, with: snapshot.losses) < snapshot.losses)
+            }
+            return (state.snapshot, snapshot.acceptsBatches && state.reloads == 0)
+        }
     }
 
     var hasQueuedChanges: Bool { state.withLock { !$0.queue.isEmpty } }
