@@ -50,6 +50,7 @@ private final class RecordingVolume: MountableSession {
             await state.withLock { $0.gate }?.wait()
             let entries = (0..<count).map { FileEntry(name: Array("file-\($0 + 1)".utf8), attributes: attributes(InodeID(101 + $0))) }
             return CachingSession.reply(.entries(entries, nextCookie: nil))
+        case .readFiles where state.withLock({ $0.timeouts > 0 }): throw .refused(.timedOut, "read", "no reply")
         case .readFiles(let paths):
             var data = ByteBuffer()
             for path in paths { data.writeInteger(path.base.rawValue - 100) }
@@ -124,6 +125,15 @@ private final class RecordingVolume: MountableSession {
             try await session.perform(.close(handle: handle, abandon: false))
         }
         #expect(node.state.withLock { $0.requests } == ["stat", "list", "read_files", "read_files"])
+    }
+
+    @Test func aReadOfOneFileTimesOutOnce() async throws {
+        let file = try #require(await stat("file-1"))
+        let handle = try await session.open(FilePath(base: file.inode, components: []), .read).handle
+        node.state.withLock { $0.timeouts = 1 }
+        let failure = await #expect(throws: FileFailure.self) { try await session.read(handle, offset: 0, length: 4_096) }
+        #expect(failure?.code == .timedOut)
+        #expect(node.state.withLock { $0.requests } == ["stat", "list", "read_files"])
     }
 
     @Test func aNewSnapshotEmptiesTheCache() async throws {

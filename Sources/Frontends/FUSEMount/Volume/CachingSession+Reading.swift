@@ -116,9 +116,10 @@ extension CachingSession {
         guard let found else { return nil }
         var (content, outcome) = (found.content, FileOutcome(value: .done, cost: OperationCost()))
         if content == nil {
-            do throws(FileFailure) { outcome = try await fetchContent(of: found.inode) } catch {
-                // The failure may concern another file of the request.
-                guard !Task.isCancelled else { throw error }
+            let files = state.withLock { Self.filesToRead(with: found.inode, &$0) }
+            do throws(FileFailure) { outcome = try await fetchContent(of: files) } catch {
+                // The failure may concern another file of the request. If it cannot, a second attempt would double the timeout.
+                guard !Task.isCancelled, files.count > 1 || !error.isUndecided else { throw error }
                 return nil
             }
             content = state.withLock { $0.cache.takeContent(of: found.inode, upTo: end) }
@@ -130,9 +131,9 @@ extension CachingSession {
         return (outcome, content.getSlice(at: content.readerIndex + Int(range.lowerBound), length: range.count))
     }
 
-    /// Reads a file into the cache, with its neighbours if the program seems to be reading the whole directory.
-    private func fetchContent(of inode: InodeID) async throws(FileFailure) -> FileOutcome {
-        let (files, asked) = state.withLock { state in (Self.filesToRead(with: inode, &state), state.cache.beginFetch()) }
+    /// Reads files into the cache. The first is the one that a program waits for.
+    private func fetchContent(of files: [InodeID]) async throws(FileFailure) -> FileOutcome {
+        let asked = state.withLock { $0.cache.beginFetch() }
         defer { state.withLock { $0.cache.endFetch() } }
         let (outcome, data) = try await forward(.readFiles(files.map { FilePath(base: $0, components: []) }))
         guard case .slices(let slices) = outcome.value else { return outcome }
@@ -150,6 +151,7 @@ extension CachingSession {
         return outcome
     }
 
+    /// The file, and its neighbours if the program seems to be reading the whole directory.
     private static func filesToRead(with inode: InodeID, _ state: inout State) -> [InodeID] {
         guard state.cache[inode]?.isSmallFile == true, let directory = state.cache.directory(of: inode) else { return [inode] }
         guard state.readDirectories.contains(directory) else {
