@@ -207,6 +207,19 @@ def test_a_mount_fails_in_the_trash_and_works_after_an_undelete(cluster, kind, t
 
 
 @needs_fuse
+@pytest.mark.parametrize("options", [[], ["--read-only"]])
+def test_commands_on_a_mount_in_the_trash_name_the_undelete(cluster, tmp_path, options):
+    name, _ = create(cluster, "volume")
+    with mounted(cluster, f"volume/{name}", tmp_path / "mount", "--attribute-cache", 0, *options) as mount:
+        cluster.cli("volume", "delete", name, "--yes")
+        with pytest.raises(OSError, match="Stale"):
+            (mount / "dir/file").read_text()
+        for command in ("status", "reload"):
+            assert "undelete" in refusal(cluster, "volume", command, mount)
+        cluster.cli("volume", "undelete", name)
+
+
+@needs_fuse
 def test_an_exclusive_mount_that_ends_in_the_trash_loses_nothing_and_blocks_nobody(cluster, tmp_path):
     name, _ = create(cluster, "volume")
     point, options = tmp_path / "mount", ["--exclusive", "--commit-every", 0]

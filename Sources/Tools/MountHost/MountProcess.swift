@@ -62,6 +62,10 @@ struct MountProcess {
     /// Call after the unmount. Returns false if `lazy` leaves the process running.
     func waitForExit(lazy: Bool) async throws -> Bool {
         if await !record.process.waitUntilGone(Self.notice) {
+            if lazy, record.readOnly == true {
+                Terminal.error("the mount process (\(record.owner.pid)) will exit when the last open file is closed")
+                return false
+            }
             if lazy {
                 Terminal.error(
                     "the mount process (\(record.owner.pid)) will commit and exit when the last open file is closed; nothing is "

@@ -195,7 +195,7 @@ extension MountPoint {
             let isRefused = [EROFS, EACCES, EPERM].contains(errno)
             if !isRefused || getxattr(path, MountControl.Call.request(id: id, inline: writer.bytes).name, nil, 0) < 0 {
                 if errno == EOPNOTSUPP { return nil }
-                guard isRefused else { throw unresponsive(command) }
+                guard isRefused, ![ESTALE, ENOTCONN, ECONNABORTED].contains(errno) else { throw unresponsive(command) }
                 var failure = CommandFailure(
                     command, path, "permission denied", hint: "run it as a user who may write to this directory, on a writable mount point")
                 failure.code = .permissionDenied
@@ -219,7 +219,13 @@ extension MountPoint {
         return try reply.result.get()
     }
 
-    private func unresponsive(_ command: String) -> CommandFailure {
+    /// Explains the `errno` of a request that got no reply.
+    func unresponsive(_ command: String) -> CommandFailure {
+        if errno == ESTALE {
+            return CommandFailure(
+                command, path, "the mounted volume or directory no longer exists",
+                hint: "if `atoll volume list --deleted` shows the volume, `atoll volume undelete` restores it")
+        }
         guard errno == ENOTCONN || errno == ECONNABORTED else {
             return CommandFailure(command, path, "the mount is not responding: \(Self.words)", hint: "try again")
         }

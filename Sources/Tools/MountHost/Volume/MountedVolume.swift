@@ -79,9 +79,7 @@ struct MountedVolume {
     func settled(_ operation: String) throws -> MountedVolume? {
         var refusal = [UInt8](repeating: 0, count: 1_024)
         let length = getxattr(point.path, Self.settlingAttribute, &refusal, refusal.count)
-        guard length >= 0 else {
-            throw CommandFailure(operation, point.path, "the mount is not responding: \(MountPoint.words)", hint: "try again")
-        }
+        guard length >= 0 else { throw point.unresponsive(operation) }
         guard length == 0 else {
             throw CommandFailure(operation, point.path, String(decoding: refusal[..<length], as: UTF8.self))
         }
