@@ -160,6 +160,7 @@ def main(samples: int = 3000, workers: int = 4, drop_caches: bool = False) -> No
         files = [path for path in local.rglob("*") if path.is_file()]
         with volume.batch_upload(force=True, wait="all") as batch:
             batch.put_directory(local, name)
+        dataset = volume.at(volume.history(limit=1)[0])  # Nothing can change in one version, so the kernel opens cached files by itself.
         mib = sum(file.stat().st_size for file in files if file.suffix == ".jpg") / 2**20
         print(f"stored {samples} images ({mib:.0f} MiB) in three layouts from {regions[0]}; samples/s in {regions[-1]}:")
 
@@ -168,7 +169,7 @@ def main(samples: int = 3000, workers: int = 4, drop_caches: bool = False) -> No
         for layout in (Folder, Tar, Arrow):
             evict(files, drop_caches)
             on_disk = list(train(layout, local, workers, expected))
-            with volume.read_only().mount(Path(scratch, "mount"), region=regions[-1]) as point:
+            with dataset.mount(Path(scratch, "mount"), region=regions[-1]) as point:
                 evict([], drop_caches)
                 on_volume = list(train(layout, Path(point, name), workers, expected))
             for epoch, ((disk, _), (rate, accuracy)) in enumerate(zip(on_disk, on_volume, strict=True), start=1):
