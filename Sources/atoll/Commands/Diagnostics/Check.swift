@@ -31,7 +31,7 @@ struct CheckStore: AsyncParsableCommand {
             "check store", directory,
             "\(result.findings.count) \(result.findings.count == 1 ? "finding" : "findings")\(lost)\(repair ? " that cannot be repaired locally" : "")",
             hint: repair
-                ? "lost chunks are restored from other nodes when the node runs"
+                ? "lost chunks are restored from other nodes when the node runs; a damaged pack is reported until the node has compacted it"
                 : "--repair rebuilds the index; lost chunks are restored from other nodes"
         )
     }
