@@ -88,12 +88,16 @@ package final class FUSESession: @unchecked Sendable {
     /// Reads requests until the file system is unmounted; blocks its thread.
     package func serve() {
         guard let session else { return }
-        var buffer = fuse_buf()
+        var (buffer, polling) = (fuse_buf(), RequestPolling())
+        // On one processor the caller cannot run during a poll.
+        let mayPoll = ProcessInfo.processInfo.activeProcessorCount > 1
         while fuse_session_exited(session) == 0 {
             let count = fuse_session_receive_buf(session, &buffer)
             if count == -EINTR { continue }
             if count <= 0 { break }
             fuse_session_process_buf(session, &buffer)
+            guard mayPoll, polling.shouldPoll(after: buffer.thread, isIdle: tasks.count == 0) else { continue }
+            if !RequestPolling.poll(fuse_session_fd(session)) { polling.didFindNothing() }
         }
         free(buffer.mem)
         isOver.withLock { $0 = true }
