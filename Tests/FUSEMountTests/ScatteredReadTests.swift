@@ -32,6 +32,18 @@ import Testing
         #expect(limited.prefetched - limited.used <= 48 && limited.used >= plain.used)
     }
 
+    @Test func aTensorThatIsCopiedBackwardsIsPrefetched() {
+        let piece: UInt64 = 128 << 10
+        var (ahead, scattered, wanted, misses) = (ReadAhead(), ScatteredReads(), Set<UInt64>(), 0)
+        for index in [5, 2, 3].flatMap({ (run: UInt64) in (run * 64..<run * 64 + 64).reversed() }) {
+            if wanted.remove(index) == nil { misses += 1 }
+            let read = index * piece..<(index + 1) * piece
+            let window = scattered.follow(read, window: ahead.follow(read))
+            wanted.formUnion(window.lowerBound / piece..<window.upperBound / piece)
+        }
+        #expect(misses <= 9 && wanted.count <= 64)
+    }
+
     @Test func aSequentialReaderKeepsItsWindow() { #expect(load(Array(0..<9)) == load(Array(0..<9), limits: false)) }
 
     @Test func aSlowLinkKeepsItsWindow() {

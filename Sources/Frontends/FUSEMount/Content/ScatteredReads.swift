@@ -18,6 +18,8 @@ struct ScatteredReads: Sendable {
     /// The lengths of the last two runs; nil until the reader jumps.
     private var earlierRuns: (UInt64, UInt64)?
     private var isNear = true
+    /// Where the last read began, and how many in a row have each ended where the one before began.
+    private var descent: (start: UInt64, steps: Int) = (0, 0)
 
     mutating func didFetch(in latency: Duration) { isNear = latency < Self.nearLatency }
 
@@ -32,6 +34,8 @@ struct ScatteredReads: Sendable {
         } else {
             (earlierRuns, run) = ((UInt64(run.count), earlierRuns?.0 ?? 0), read)
         }
+        descent = (read.lowerBound, read.upperBound == descent.start ? descent.steps + 1 : 0)
+        if descent.steps > 1 { return below(read.lowerBound) }
         guard let earlierRuns else { return window }
         var length = UInt64(window.count)
         if isNear, run.count < Self.sequentialRun {
@@ -43,5 +47,12 @@ struct ScatteredReads: Sendable {
         let start = window.lowerBound
         let cached = requested.ranges.first { $0.upperBound > start }?.lowerBound ?? .max
         return start..<min(start + length, max(start, cached))
+    }
+
+    /// The window of a reader that moves backwards, as memcpy does for some alignments. It begins on a whole request.
+    private func below(_ end: UInt64) -> Range<UInt64> {
+        let start = (end - min(end, Self.windowMin)) / Self.windowMin * Self.windowMin
+        let cached = requested.ranges.last { $0.lowerBound < end }?.upperBound ?? 0
+        return min(max(start, cached), end)..<end
     }
 }
