@@ -34,7 +34,7 @@ import Testing
         "AtollClient": ["CLinux", "Primitives", "FileAPI", "APISchema", "FileService", "APIClient"],
         "S3Client": ["Primitives", "APISchema", "S3Protocol", "Storage"],
         "Dashboard": ["DashboardAssets"],
-        "FUSEMount": ["CFuse", "Primitives", "FileAPI", "FileService", "FileTrace"],
+        "FUSEMount": ["CFuse", "Primitives", "Chunks", "FileAPI", "FileService", "FileTrace"],
         "HTTPAPI": [
             "Primitives", "Framing", "FileAPI", "APISchema", "FileService", "Catalog", "Placement", "NodeAPI", "Transport", "APIClient",
             "Dashboard",
