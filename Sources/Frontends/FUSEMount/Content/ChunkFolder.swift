@@ -5,13 +5,12 @@ import NIOCore
 import Primitives
 import Synchronization
 
-/// Chunks as files of a directory on this machine's disk: what mounts keep of what they have read. Nothing relies on it. What is
-/// read is verified, and removed where it is not what its name says; what can not be written is not kept. So there is no index, no
-/// lock and no sync: it is right whatever became of the processes that wrote it, and the mounts of a user may share it.
+/// A mount's chunk cache on the local disk. Every read is verified, a corrupt file is removed, and a failed write is ignored. It therefore
+/// needs no index, lock or sync: a crash cannot corrupt it, and one user's mounts can share it.
 ///
-/// `DIR/chunks-1/ab/ab12…` has the raw bytes of the chunk of that id; its time of modification tells when it was used last. A file begins
-/// as `new-…`, and gets its name when it is whole. An extended attribute has its CRC-64, which is several times faster to verify than
-/// its hash. If that is missing or differs, the hash decides.
+/// `DIR/chunks-1/ab/ab12…` holds the raw bytes of the chunk with that id, and its modification time records the last use. A file is
+/// written as `new-…` and then renamed. An extended attribute has its CRC-64, which is several times faster to verify than its hash. If
+/// that is missing or differs, the hash decides.
 final class ChunkFolder: Sendable {
     /// How exactly the last use of a chunk is known, in seconds.
     private static let useGrain = 60
