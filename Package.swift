@@ -210,11 +210,12 @@ let package = Package(
                 "Primitives", "FileAPI", "Catalog", "Consensus", "Namespace", "FileServer", "Membership", "Placement", "NodeCore",
                 "NFSProtocol", "Workloads",
             ]),
+        .target(name: "BuiltinAssets", path: "Sources/Lab/BuiltinAssets"),
         module(
             .lab, "Comparison",
             [
-                "Primitives", "FileAPI", "FileService", "FileTrace", "Catalog", "Placement", "Workloads", "Reports", "Simulation", nioCore,
-                yams,
+                "Primitives", "FileAPI", "FileService", "FileTrace", "Catalog", "Placement", "Workloads", "Reports", "Simulation",
+                "BuiltinAssets", nioCore, yams,
             ]),
         core(
             .lab, "StorageSimulation",

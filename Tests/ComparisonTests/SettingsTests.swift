@@ -36,13 +36,12 @@ import Workloads
             ("workloads", BuiltinFile.workloads), ("regions", BuiltinFile.maps), ("scenarios", BuiltinFile.scenarios),
         ] {
             let names = try FileManager.default.contentsOfDirectory(atPath: Self.simulations.appendingPathComponent(folder).path)
-            #expect(names.filter { $0.hasSuffix(".yaml") }.count == files.count, "run simulations/embed.py")
+            let difference = names.filter { $0.hasSuffix(".yaml") }.sorted().difference(from: files.map { $0.name + ".yaml" }.sorted())
+            #expect(difference.isEmpty, "list each file of simulations/\(folder) once in Sources/Lab/BuiltinAssets/assets.c")
             for file in files {
                 let url = Self.simulations.appendingPathComponent("\(folder)/\(file.name).yaml")
                 let text = try String(contentsOf: url, encoding: .utf8)
-                #expect(
-                    text.trimmingCharacters(in: .newlines) == file.text.trimmingCharacters(in: .newlines),
-                    "run simulations/embed.py")
+                #expect(text == file.text, "assets.c embeds another file under the name \(file.name)")
             }
         }
         for workload in try SettingsLibrary.workloads() { #expect(workload.repetitions >= 3) }

@@ -50,7 +50,10 @@ import Testing
             "Primitives", "FileAPI", "Catalog", "Consensus", "Namespace", "FileServer", "Membership", "Placement", "NodeCore",
             "NFSProtocol", "Workloads",
         ],
-        "Comparison": ["Primitives", "FileAPI", "FileService", "FileTrace", "Catalog", "Placement", "Workloads", "Reports", "Simulation"],
+        "Comparison": [
+            "Primitives", "FileAPI", "FileService", "FileTrace", "Catalog", "Placement", "Workloads", "Reports", "Simulation",
+            "BuiltinAssets",
+        ],
         "StorageSimulation": [
             "CSQLite", "Primitives", "Chunks", "Encryption", "Consensus", "NodeCore", "Storage", "ReplicaStorage", "Simulation",
         ],
@@ -197,8 +200,6 @@ import Testing
     @Test func filesStaySmall() throws {
         let walk = FileManager.default.enumerator(at: Self.root.appendingPathComponent("Sources"), includingPropertiesForKeys: nil)
         for case let file as URL in walk! where file.pathExtension == "swift" {
-            // The maps and workloads that the program carries, written from the files under `simulations`.
-            if file.lastPathComponent == "BuiltinFiles.swift" { continue }
             let count = try Self.lines(file).count
             #expect(count <= 420, "\(file.lastPathComponent) has \(count) lines; split it by topic")
         }
