@@ -221,7 +221,7 @@ let package = Package(
             .lab, "StorageSimulation",
             ["CSQLite", "Primitives", "Chunks", "Encryption", "Consensus", "NodeCore", "Storage", "ReplicaStorage", "Simulation"]),
 
-        tool("Console", ["CLinux", "Primitives", "FileAPI", "APISchema"]),
+        tool("Console", ["CLinux", "Primitives", "FileAPI", "APISchema", "FileService"]),
         module(.tools, "PacketRouter", ["CLinux", "Primitives", "Transport"]),
         tool(
             "LocalCluster",

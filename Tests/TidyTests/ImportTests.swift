@@ -57,7 +57,7 @@ import Testing
         "StorageSimulation": [
             "CSQLite", "Primitives", "Chunks", "Encryption", "Consensus", "NodeCore", "Storage", "ReplicaStorage", "Simulation",
         ],
-        "Console": ["CLinux", "Primitives", "FileAPI", "APISchema"],
+        "Console": ["CLinux", "Primitives", "FileAPI", "APISchema", "FileService"],
         "PacketRouter": ["CLinux", "Primitives", "Transport"],
         "LocalCluster": [
             "Primitives", "FileAPI", "APISchema", "NodeAPI", "Transport", "APIClient", "Workloads", "Comparison", "Console", "PacketRouter",

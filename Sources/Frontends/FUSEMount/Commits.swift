@@ -163,7 +163,7 @@ package struct Commits: Sendable {
         if hasWork { try await flushAll() }
         // The kernel reports no more closes once the mount is gone (`fuse_abort_conn`).
         let hidden = inodes.with { table in table.opens.files.filter { table[$0.value.node]?.hidden != nil }.map(\.key) }
-        await hidden.forEach(atOnce: Self.closedAtOnce) { await files.release($0) }
+        await hidden.concurrently(width: Self.closedAtOnce) { await files.release($0) }
         // A commit that left out open files has not published what they have flushed since.
         let isOpen = inodes.with { $0.opens.files.values.contains(where: \.hasWritten) }
         let receipt = hasStaged || isOpen ? try await publish(CommitOptions(message: "unmount"), within: nil) : nil

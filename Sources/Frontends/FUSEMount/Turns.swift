@@ -41,15 +41,3 @@ extension Flight {
         if Task.isCancelled { throw .refused(.wouldBlock, operation, "interrupted") }
     }
 }
-
-extension Sequence where Element: Sendable {
-    /// Runs `body` for each element, at most `width` at a time.
-    func forEach(atOnce width: Int, _ body: @escaping @Sendable (Element) async -> Void) async {
-        await withTaskGroup(of: Void.self) { group in
-            for (index, element) in enumerated() {
-                if index >= width { await group.next() }
-                group.addTask { await body(element) }
-            }
-        }
-    }
-}

@@ -1,18 +1,14 @@
+import FileService
+
 extension Array where Element: Sendable {
-    /// Like `map`, with up to `width` calls in flight. The first failure cancels the others.
+    /// `concurrently` for a command that can be interrupted: no call starts after the task is cancelled.
     @discardableResult
     package func concurrentMap<Result: Sendable>(width: Int = 8, _ body: @escaping @Sendable (Element) async throws -> Result) async throws
         -> [Result]
     {
-        try await withThrowingTaskGroup(of: (Int, Result).self) { group in
-            var results = [Result?](repeating: nil, count: count)
-            for (index, element) in enumerated() {
-                if index >= width, let (finished, result) = try await group.next() { results[finished] = result }
-                try Task.checkCancellation()
-                group.addTask { (index, try await body(element)) }
-            }
-            while let (finished, result) = try await group.next() { results[finished] = result }
-            return results.compactMap { $0 }
+        try await concurrently(width: width) { element in
+            try Task.checkCancellation()
+            return try await body(element)
         }
     }
 }

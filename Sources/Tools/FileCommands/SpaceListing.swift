@@ -2,6 +2,7 @@ import APIClient
 import APISchema
 package import Console
 import FileAPI
+import FileService
 package import LocalCluster
 import Primitives
 
@@ -53,15 +54,7 @@ package struct SpaceListing: Sendable {
     }
 
     private static func measure(_ filesystems: [FilesystemReport], _ client: APIClient) async -> [Row] {
-        await withTaskGroup(of: (Int, Row).self) { group in
-            var rows = filesystems.map { Row(filesystem: $0) }
-            for (index, filesystem) in filesystems.enumerated() {
-                if index >= concurrentRequests, let (done, row) = await group.next() { rows[done] = row }
-                group.addTask { (index, await measure(filesystem, client)) }
-            }
-            for await (done, row) in group { rows[done] = row }
-            return rows
-        }
+        await filesystems.concurrently(width: concurrentRequests) { await measure($0, client) }
     }
 
     private static func measure(_ filesystem: FilesystemReport, _ client: APIClient) async -> Row {

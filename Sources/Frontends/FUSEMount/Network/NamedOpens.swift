@@ -1,4 +1,5 @@
 import FileAPI
+import FileService
 import Primitives
 import Synchronization
 
@@ -97,7 +98,7 @@ final class NamedOpens: Sendable {
         guard places.count <= Self.verifiedNames else { return false }
         let inode = node.inode
         let result = Mutex(true)
-        await places.forEach(atOnce: Self.verifiedNames) { [calls] place in
+        await places.concurrently(width: Self.verifiedNames) { [calls] place in
             if (try? await calls.stat(place.parent, place.name))?.inode != inode { result.withLock { $0 = false } }
         }
         return result.withLock { $0 }
@@ -105,7 +106,7 @@ final class NamedOpens: Sendable {
 
     private func prepare(_ places: [Place], of node: Node, writes: Bool) async -> [Prepared] {
         let prepared = Mutex<[Prepared]>([])
-        await places.forEach(atOnce: Self.verifiedNames) { [self] place in
+        await places.concurrently(width: Self.verifiedNames) { [self] place in
             if let found = try? await prepare(place, of: node, writes: writes) { prepared.withLock { $0.append(found) } }
         }
         return prepared.withLock { $0 }

@@ -1,4 +1,5 @@
 import FileAPI
+import FileService
 import Primitives
 
 /// A network file system's mount: other hosts change files at any time, so each open verifies its name and attributes at the leader.
@@ -88,7 +89,7 @@ final class NetworkPolicy: MountPolicy {
                 }
                 return Array(handles.values)
             }
-            await handles.forEach(atOnce: Self.renewedAtOnce) { _ = try? await self.calls.ask(.read(handle: $0, offset: 0, length: 0)) }
+            await handles.concurrently(width: Self.renewedAtOnce) { _ = try? await self.calls.ask(.read(handle: $0, offset: 0, length: 0)) }
         }
     }
 }

@@ -1,4 +1,5 @@
 import FileAPI
+import FileService
 
 /// Keeps the kernel's size of open files about as fresh as their attributes.
 ///
@@ -22,7 +23,7 @@ struct OpenSizes: Sendable {
             checked = Dictionary(uniqueKeysWithValues: open.map { ($0, checked[$0] ?? now - .seconds(1)) })
             let due = checked.filter { now - $0.value >= lifetime }.sorted { $0.value < $1.value }.prefix(Self.limit).map(\.key)
             for number in due { checked[number] = now }
-            await due.forEach(atOnce: 64) { try? await refresh($0) }
+            await due.concurrently(width: 64) { try? await refresh($0) }
         }
     }
 

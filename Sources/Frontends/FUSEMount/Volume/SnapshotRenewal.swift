@@ -99,7 +99,7 @@ final class SnapshotRenewal: Sendable {
             let batch = Array(numbers[start...].prefix(MountStep.listLimit))
             // A node that stays unresolved loses its names, and its next request reports the error.
             try? await calls.resolver?.resolve(batch)
-            await batch.forEach(atOnce: Self.checkedAtOnce) { await self.check($0, epoch: epoch) }
+            await batch.concurrently(width: Self.checkedAtOnce) { await self.check($0, epoch: epoch) }
         }
         state.withLock { state in
             state.epoch = epoch

@@ -116,7 +116,7 @@ struct ChangeGroup: Sendable {
         if bucket.kind == .volume, changes.contains(where: { $0.plainTarget == nil || $0.readsBucket }) {
             try await tree.session.perform(.reload(.latest, discard: false))
         }
-        let filled = try await changes.concurrently { await fill($0, in: tree) }
+        let filled = await changes.concurrently { await fill($0, in: tree) }
         // A volume session checks conditions and changes names in separate steps, so its changes take turns.
         let outcomes = try await filled.concurrently(width: bucket.kind == .volume ? 1 : 32) { try await publish($0, in: tree) }
         let isChanged = zip(changes, outcomes).contains { if case .success = $1 { true } else { $0.staged != nil && $0.fill == nil } }

@@ -229,7 +229,7 @@ struct Tree: Sendable {
             defer { end += file.size }
             return (file, end)
         }
-        _ = try await placed.concurrently { source in
+        try await placed.concurrently { source in
             var done: UInt64 = 0
             while done < source.file.size {
                 let range = RangeCopy(source: done, target: source.start + done, length: source.file.size - done)
@@ -254,20 +254,4 @@ struct Tree: Sendable {
     }
 
     static let changed = S3Error(.serviceUnavailable, "The file changed during the request. Retry it.")
-}
-
-extension Array where Element: Sendable {
-    /// Like `map`, with up to `width` calls in flight.
-    func concurrently<Value: Sendable>(width: Int = 32, _ body: @escaping @Sendable (Element) async throws -> Value) async throws -> [Value]
-    {
-        try await withThrowingTaskGroup(of: (Int, Value).self) { group in
-            var values: [(Int, Value)] = []
-            for (index, element) in enumerated() {
-                if index >= width, let value = try await group.next() { values.append(value) }
-                group.addTask { (index, try await body(element)) }
-            }
-            for try await value in group { values.append(value) }
-            return values.sorted { $0.0 < $1.0 }.map(\.1)
-        }
-    }
 }

@@ -1,3 +1,4 @@
+import FileService
 import Primitives
 import S3Protocol
 

@@ -1,5 +1,6 @@
 import APISchema
 import FileAPI
+import FileService
 import Primitives
 import S3Protocol
 

@@ -1,4 +1,5 @@
 import FileAPI
+import FileService
 import S3Protocol
 
 /// ListParts and ListMultipartUploads.

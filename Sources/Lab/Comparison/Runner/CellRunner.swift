@@ -1,4 +1,5 @@
 package import FileAPI
+import FileService
 package import Primitives
 package import Workloads
 
@@ -63,14 +64,14 @@ struct LiveCells: CellRunner {
 
     /// All mounts are made before the first cell starts, and removed after the last has ended, so neither disturbs a measurement.
     func run(_ cells: [Cell], note: @escaping @Sendable (WorkloadCursor.PutCounts) -> Void) async -> [CellResult] {
-        let mounted = await Self.concurrently(cells) { cell -> Result<(any TimedSession)?, FileFailure> in
+        let mounted = await cells.concurrently(width: .max) { cell -> Result<(any TimedSession)?, FileFailure> in
             // A trace holds the kernel's requests, not system calls, so it always uses the model.
             guard !(cell.cursor is TraceCursor), cell.cursor.mountRoot != nil else { return .success(nil) }
             do { return .success(try await options.mounts?.mount(cell.place.filesystem, for: cell.cursor.task)) } catch {
                 return .failure(FileFailure(.ioError, operation: "mount", object: cell.cursor.title, cause: "\(error)"))
             }
         }
-        let results = await Self.concurrently(Array(zip(cells, mounted))) { cell, mount -> CellResult in
+        let results = await zip(cells, mounted).concurrently(width: .max) { cell, mount -> CellResult in
             do throws(FileFailure) {
                 let driver = CellDriver(
                     client: client, clock: clock, filesystem: cell.place.filesystem, inputs: cell.place.inputs, stamp: cell.place.stamp,
@@ -83,18 +84,7 @@ struct LiveCells: CellRunner {
                 return CellResult(samples: [], cursor: cell.cursor, stopped: error)
             }
         }
-        _ = await Self.concurrently(mounted.compactMap { try? $0.get() }) { await $0.close() }
+        await mounted.compactMap { try? $0.get() }.concurrently(width: .max) { await $0.close() }
         return results
-    }
-
-    private static func concurrently<Item: Sendable, Value: Sendable>(_ items: [Item], _ body: @escaping @Sendable (Item) async -> Value)
-        async -> [Value]
-    {
-        await withTaskGroup(of: (Int, Value).self) { group in
-            for (index, item) in items.enumerated() { group.addTask { (index, await body(item)) } }
-            var values: [(Int, Value)] = []
-            for await value in group { values.append(value) }
-            return values.sorted { $0.0 < $1.0 }.map(\.1)
-        }
     }
 }
