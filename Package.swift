@@ -162,7 +162,7 @@ let package = Package(
         core(.core, "NodeCore", ["Primitives", "FileAPI", "Catalog", "Consensus", "Namespace", "FileServer", "Membership", "Placement"]),
 
         module(.node, "NodeAPI", ["Primitives", "FileAPI", "APISchema", "FileService", "Catalog", nioCore]),
-        core(.node, "Storage", ["COpenSSL", "CSQLite", "CZstd", "CLinux", "Primitives", "Chunks", "Encryption"]),
+        core(.node, "Storage", ["COpenSSL", "CSQLite", "CZstd", "CLinux", "Primitives", "Chunks", "Encryption", "APISchema"]),
         core(.node, "ReplicaStorage", ["Primitives", "Consensus", "NodeCore", "Storage"]),
         module(.node, "Transport", ["COpenSSL", "Primitives", "Framing", logging, nioCore, nioPosix, nioSSL, nioTLS]),
         module(

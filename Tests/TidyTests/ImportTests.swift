@@ -23,7 +23,7 @@ import Testing
         "Placement": ["Primitives", "Catalog"],
         "NodeCore": ["Primitives", "FileAPI", "Catalog", "Consensus", "Namespace", "FileServer", "Membership", "Placement"],
         "NodeAPI": ["Primitives", "FileAPI", "APISchema", "FileService", "Catalog"],
-        "Storage": ["COpenSSL", "CSQLite", "CZstd", "CLinux", "Primitives", "Chunks", "Encryption"],
+        "Storage": ["COpenSSL", "CSQLite", "CZstd", "CLinux", "Primitives", "Chunks", "Encryption", "APISchema"],
         "ReplicaStorage": ["Primitives", "Consensus", "NodeCore", "Storage"],
         "Transport": ["COpenSSL", "Primitives", "Framing"],
         "NodeRuntime": [

@@ -1,3 +1,4 @@
+import APISchema
 package import Primitives
 
 /// The id of a cluster: 128 random bits, written as 32 hexadecimal digits. Made by whoever makes the cluster.
@@ -80,11 +81,11 @@ package final class DataDirectory: Sendable {
                 throw .corrupt(path: path + "/atoll.json", offset: 0, what: "it is missing, but the directory holds data")
             }
             store = SystemCall.random() | 1
-            let description = FlatJSON([
-                ("format", .number(Self.format)), ("cluster", .text(identity.cluster.description)),
-                ("node", .number(identity.node.rawValue)), ("store", .text(Self.text(store))),
+            let description = MetadataFile.bytes([
+                ("format", .unsigned(Self.format)), ("cluster", .string(identity.cluster.description)),
+                ("node", .unsigned(identity.node.rawValue)), ("store", .string(Self.text(store))),
             ])
-            try system.replace(path + "/atoll.json", with: description.bytes)
+            try system.replace(path + "/atoll.json", with: description)
         }
     }
 
@@ -92,7 +93,7 @@ package final class DataDirectory: Sendable {
     package func fencedNodes(system: any FileSystem = .posix) throws(StorageError) -> [NodeID] {
         let name = path + "/fenced.json"
         guard system.exists(name) else { return [] }
-        let words = FlatJSON(try system.file(name, .read).read(at: 0, count: 1 << 20))?.text("nodes")?.split(separator: " ")
+        let words = MetadataFile.parse(try system.file(name, .read).read(at: 0, count: 1 << 20))?["nodes"]?.text?.split(separator: " ")
         guard let words, case let nodes = words.compactMap({ UInt64($0) }), nodes.count == words.count else {
             throw .corrupt(path: name, offset: 0, what: "it does not list node ids")
         }
@@ -102,14 +103,16 @@ package final class DataDirectory: Sendable {
     /// Adds to `fencedNodes`, durably. Calls must not overlap.
     package func fence(_ nodes: [NodeID], system: any FileSystem = .posix) throws(StorageError) {
         let all = Set(try fencedNodes(system: system) + nodes).sorted().map { String($0.rawValue) }
-        try system.replace(path + "/fenced.json", with: FlatJSON([("nodes", .text(all.joined(separator: " ")))]).bytes)
+        try system.replace(path + "/fenced.json", with: MetadataFile.bytes([("nodes", .string(all.joined(separator: " ")))]))
     }
 
     package func peerDirectories(system: any FileSystem = .posix) throws(StorageError) -> [NodeID: UInt64] {
         let name = path + "/peers.json"
         guard system.exists(name) else { return [:] }
         let corrupt = StorageError.corrupt(path: name, offset: 0, what: "it does not list data directories; delete it to have it rebuilt")
-        guard let text = FlatJSON(try system.file(name, .read).read(at: 0, count: 1 << 20))?.text("stores") else { throw corrupt }
+        guard let text = MetadataFile.parse(try system.file(name, .read).read(at: 0, count: 1 << 20))?["stores"]?.text else {
+            throw corrupt
+        }
         var stores: [NodeID: UInt64] = [:]
         for fields in text.split(separator: " ").map({ $0.split(separator: ":") }) {
             guard fields.count == 2, fields[1].count == 16, let node = UInt64(fields[0]), let store = UInt64(fields[1], radix: 16) else {
@@ -123,7 +126,7 @@ package final class DataDirectory: Sendable {
     /// Replaces `peerDirectories`, durably. Calls must not overlap.
     package func save(peerDirectories stores: [NodeID: UInt64], system: any FileSystem = .posix) throws(StorageError) {
         let pairs = stores.sorted { $0.key < $1.key }.map { "\($0.key.rawValue):\(Self.text($0.value))" }
-        try system.replace(path + "/peers.json", with: FlatJSON([("stores", .text(pairs.joined(separator: " ")))]).bytes)
+        try system.replace(path + "/peers.json", with: MetadataFile.bytes([("stores", .string(pairs.joined(separator: " ")))]))
     }
 
     /// Lets the directory go, for another process or another part of this one.
@@ -142,12 +145,12 @@ package final class DataDirectory: Sendable {
         let name = path + "/atoll.json"
         guard system.exists(name) else { return nil }
         let bytes = try system.file(name, .read).read(at: 0, count: 4_096)
-        guard let json = FlatJSON(bytes), let format = json.number("format") else {
+        guard let json = MetadataFile.parse(bytes), let format = json["format"]?.uint64 else {
             throw .corrupt(path: name, offset: 0, what: "it does not describe a data directory")
         }
         guard format <= Self.format else { throw .newerFormat(path: path, found: format, supported: Self.format) }
-        guard let text = json.text("cluster"), let cluster = ClusterID(text), let node = json.number("node"),
-            let store = json.text("store").flatMap({ Hex.decode($0) }), store.count == 8
+        guard let text = json["cluster"]?.text, let cluster = ClusterID(text), let node = json["node"]?.uint64,
+            let store = json["store"]?.text.flatMap({ Hex.decode($0) }), store.count == 8
         else {
             throw .corrupt(path: name, offset: 0, what: "it lacks a valid cluster, node or directory id")
         }

@@ -1,3 +1,4 @@
+import APISchema
 import Encryption
 import Primitives
 
@@ -39,9 +40,10 @@ final class PackKeys: @unchecked Sendable {
         if system.exists(path) {
             let corrupt = StorageError.invalid(
                 operation: "open \(path)", what: "the file is corrupt; remove it, and the node reads its data keys from the bucket")
-            guard let json = FlatJSON(try system.file(path, .read).read(at: 0, count: 1 << 20)) else { throw corrupt }
-            for id in json.members.map(\.key) where id != currentField {
-                let wrapped = json.text(id) ?? ""
+            guard let json = MetadataFile.parse(try system.file(path, .read).read(at: 0, count: 1 << 20)), case .object(let members) = json
+            else { throw corrupt }
+            for id in members.map(\.name) where id != currentField {
+                let wrapped = json[id]?.text ?? ""
                 let key: EncryptionKey
                 do { key = try EncryptionKey(unwrapping: wrapped, with: options.keys) } catch {
                     throw error == .corrupt ? corrupt : .key(location: options.store.location + options.prefix, cause: "\(error)")
@@ -51,7 +53,7 @@ final class PackKeys: @unchecked Sendable {
                 entries[id] = Entry(key: key, wrapped: isCurrent ? wrapped : options.keys[0].wrap(key))
                 isChanged = isChanged || !isCurrent
             }
-            currentID = json.text(currentField)
+            currentID = json[currentField]?.text
             guard entries[currentID ?? ""] != nil else { throw corrupt }
         }
         guard let master = options.keys.first else { return nil }
@@ -124,8 +126,8 @@ final class PackKeys: @unchecked Sendable {
 
     private func save(_ system: any FileSystem) throws(StorageError) {
         let all = monitor.withLock { entries.sorted { $0.key < $1.key } }
-        let members: [(key: String, value: FlatJSON.Value)] = all.map { ($0.key, .text($0.value.wrapped)) }
-        try system.replace(path, with: FlatJSON([(Self.currentField, .text(currentID))] + members).bytes)
+        let members: [(name: String, value: JSON)] = all.map { ($0.key, .string($0.value.wrapped)) }
+        try system.replace(path, with: MetadataFile.bytes([(Self.currentField, .string(currentID))] + members))
         monitor.withLock { saved = Set(all.map(\.key)) }
     }
 }

@@ -1,3 +1,4 @@
+import APISchema
 import Chunks
 import Primitives
 
@@ -39,8 +40,8 @@ final class PrefixClaim: @unchecked Sendable {
             newestPack = store.newestPack
             return try record(store)
         }
-        guard let json = FlatJSON(try store.system.file(path, .read).read(at: 0, count: 4_096)),
-            let marker = json.text("claim").flatMap({ ClaimMarker(name: $0) }), let newest = json.number("newest_pack")
+        guard let json = MetadataFile.parse(try store.system.file(path, .read).read(at: 0, count: 4_096)),
+            let marker = json["claim"]?.text.flatMap({ ClaimMarker(name: $0) }), let newest = json["newest_pack"]?.uint64
         else {
             throw .invalid(
                 operation: "open \(path)",
@@ -94,7 +95,8 @@ final class PrefixClaim: @unchecked Sendable {
         store.bucket?.ledger.lock()
         defer { store.bucket?.ledger.unlock() }
         try store.requireOpen()
-        try store.system.replace(path, with: FlatJSON([("claim", .text(current.name)), ("newest_pack", .number(newestPack))]).bytes)
+        try store.system.replace(
+            path, with: MetadataFile.bytes([("claim", .string(current.name)), ("newest_pack", .unsigned(newestPack))]))
     }
 
     // MARK: Conflicts

@@ -1,3 +1,4 @@
+import APISchema
 import Chunks
 import Primitives
 
@@ -10,7 +11,7 @@ extension ChunkStore {
     ) {
         let path = directory + "/store.json"
         func write(_ id: ClusterID) throws(StorageError) {
-            try system.replace(path, with: FlatJSON([("format", .number(minimumFormat)), ("store", .text(id.description))]).bytes)
+            try system.replace(path, with: MetadataFile.bytes([("format", .unsigned(minimumFormat)), ("store", .string(id.description))]))
         }
         guard system.exists(path) else {
             guard try system.names(directory + "/packs").isEmpty else {
@@ -23,11 +24,11 @@ extension ChunkStore {
         // Its maker may have been killed, or have failed, before the name was durable.
         try system.syncDirectory(directory)
         let bytes = try system.file(path, .read).read(at: 0, count: 4_096)
-        guard let json = FlatJSON(bytes), let found = json.number("format") else {
+        guard let json = MetadataFile.parse(bytes), let found = json["format"]?.uint64 else {
             throw .corrupt(path: path, offset: 0, what: "it does not describe a chunk store")
         }
         guard found <= format else { throw .newerFormat(path: directory, found: found, supported: format) }
-        guard let id = json.text("store").flatMap({ ClusterID($0) }) else {
+        guard let id = json["store"]?.text.flatMap({ ClusterID($0) }) else {
             throw .corrupt(path: path, offset: 0, what: "it has no store id")
         }
         if found < minimumFormat { try write(id) }
