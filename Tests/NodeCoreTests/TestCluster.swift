@@ -1,8 +1,12 @@
 import Catalog
 import Consensus
+import Foundation
 import Membership
 import NodeCore
 import Primitives
+import Testing
+
+import struct Simulation.EffectHash
 
 /// Several nodes under virtual time: messages take half the round trip of their regions, disks take
 /// a millisecond, content is kept in dictionaries. Everything is a function of the seed.
@@ -116,6 +120,7 @@ final class TestCluster {
     var storeTime: (Int) -> Duration = { _ in .milliseconds(1) }
     var jobTime: (Int) -> Duration = { _ in .milliseconds(1) }
     var observeJob: (JobResult) -> Void = { _ in }
+    var observeEffects: ([Effect]) -> Void = { _ in }
     /// Answers with a longer result are lost, like those that exceed a frame.
     var resultLimit = Int.max
     /// Chunks that were swept: when, where.
@@ -297,9 +302,19 @@ final class TestCluster {
 
     var generations: [UInt64: UInt64] = [:]
 
+    /// `ATOLL_EFFECT_HASHES` names an existing file, to which each cluster appends its test and its `EffectHash`.
+    private static let hashLog = ProcessInfo.processInfo.environment["ATOLL_EFFECT_HASHES"].map { open($0) }
+    private static func open(_ path: String) -> FileHandle { FileHandle(fileDescriptor: Glibc.open(path, O_WRONLY | O_APPEND)) }
+    private let test = Test.current?.id.nameComponents.joined(separator: "/") ?? "-"
+    private var effectHash = EffectHash()
+
+    deinit { Self.hashLog?.write(Data("\(test) \(String(effectHash.value, radix: 16))\n".utf8)) }
+
     func handle(_ event: Event, on node: Int) {
         var effects: [Effect] = []
         hosts[node].state.handle(event, now: now, into: &effects)
+        observeEffects(effects)
+        if Self.hashLog != nil { effectHash.add(effects, of: node) }
         interpret(effects, on: node)
     }
 }

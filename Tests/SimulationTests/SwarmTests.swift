@@ -17,7 +17,7 @@ import Testing
     @Test(arguments: Tier.cases(0..<20 as Range<UInt64>, quick: 3))
     func whatIsPromisedHolds(batch: UInt64) {
         for seed in (batch * 10 + 1)...(batch * 10 + 10) {
-            let result = Simulation.run(.swarm(Self.map, seed: seed), seed: seed, storage: NodeStorage.maker())
+            let result = Simulation.run(Scenario.swarm(Self.map, seed: seed).thorough, seed: seed, storage: NodeStorage.maker())
             #expect(result.violations.isEmpty, "atoll simulate swarm --seed \(seed): \(result.violations.map(\.description))")
             #expect(result.statistics.operations >= Self.earlyOutages[seed, default: 21], "seed \(seed) did nothing")
             if let difference = TraceHashTests.recorded.difference("swarm", result) { Issue.record("\(difference)") }

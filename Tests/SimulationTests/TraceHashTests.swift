@@ -24,7 +24,7 @@ import Workloads
             let root = try SettingsLibrary.scenario(line.scenario)
             var scenario = try Scenario(settings: root, map: try SettingsLibrary.map(ScenarioHeader(settings: root).map))
             if let storage = line.storage { scenario.options.storage = storage }
-            result = Simulation.run(scenario.shortened(to: line.seconds), seed: line.seed, storage: NodeStorage.maker())
+            result = Simulation.run(scenario.shortened(to: line.seconds).thorough, seed: line.seed, storage: NodeStorage.maker())
         }
         if let difference = Self.recorded.difference(line, result) { Issue.record("\(difference)") }
     }
@@ -33,7 +33,7 @@ import Workloads
         let swarm = Self.recorded.lines.filter { $0.scenario == "swarm" }
         #expect(swarm.count { $0.storage == nil && (1...30).contains($0.seed) } >= 20, "the quick seeds of SwarmTests")
         #expect(swarm.count { $0.storage == .real && (1_000..<1_012).contains($0.seed) } >= 10, "those of StoredWorldTests")
-        #expect(Set(Self.recorded.lines.map(\.scenario)).isSuperset(of: ["steady-5", "gossip-15", "storage"]))
+        #expect(Set(Self.recorded.lines.map(\.scenario)).isSuperset(of: ["steady-5", "gossip-15", "storage", "mount-failover"]))
     }
 
     @Test func aRunThatDiffersIsTold() throws {

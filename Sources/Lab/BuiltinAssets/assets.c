@@ -139,6 +139,9 @@ static const atoll_builtin assets[] = {
     {"scenarios", "log-rot", (const unsigned char[]){
 #embed "../../../simulations/scenarios/log-rot.yaml"
     , 0}},
+    {"scenarios", "mount-failover", (const unsigned char[]){
+#embed "../../../simulations/scenarios/mount-failover.yaml"
+    , 0}},
     {"scenarios", "nfs-clients", (const unsigned char[]){
 #embed "../../../simulations/scenarios/nfs-clients.yaml"
     , 0}},

@@ -73,7 +73,8 @@ struct ClusterRun {
             scenario: scenario.name, seed: seed, traceHash: world.trace.hash, simulated: .nanoseconds(world.now),
             violations: world.violations, statistics: world.statistics, recovery: recovery,
             stop: wasStopped ? RunStop(at: .nanoseconds(world.now), phase: phase) : nil, timeline: world.timeline)
-        result.measures = world.measures
+        for host in world.hosts where host.isUp { world.effectHash?.add(replicasOf: host.state) }
+        (result.measures, result.effectHash) = (world.measures, world.effectHash?.value)
         return result
     }
 
@@ -138,6 +139,7 @@ struct ClusterRun {
     private mutating func load() {
         (world.statistics.faults, world.statistics.restarts) = (0, 0)
         for plan in scenario.clients { world.addClients(plan) }
+        for plan in scenario.mounts { world.addMounts(plan) }
         if !scenario.nfsClients.isEmpty { world.addNFSClients(scenario.nfsClients) }
         for fault in scenario.faults { world.after(fault.at.inNanoseconds, .fault(fault.fault)) }
         if scenario.hasOperator {
@@ -160,8 +162,12 @@ struct ClusterRun {
         let limit = scenario.expectations.recoveryMax
         let areDone = run("heal", for: limit) { world in
             world.clients.allSatisfy { world.isDone($0) } && world.nfsClients.allSatisfy { world.isDone($0) }
+                && world.mounts.allSatisfy(\.client.isDone)
         }
         world.statistics.checks.count(.liveness, UInt64(world.clients.count + world.nfsClients.count))
+        if !areDone, !wasStopped, world.violations.isEmpty, let index = world.mounts.firstIndex(where: { !$0.client.isDone }) {
+            world.violate(.liveness, "mount \(index) is not done \(limit) after the faults")
+        }
         if !areDone, !wasStopped, let client = world.nfsClients.first(where: { !world.isDone($0) }) {
             let call = client.request.map { "\($0.call)" } ?? "nothing"
             world.violate(.liveness, "\(client.name) at n\(client.node + 1) is not done \(limit) after the faults: it waits for \(call)")
@@ -226,7 +232,10 @@ struct ClusterRun {
     private mutating func verify() {
         guard !wasStopped else { return }
         let first = world.clients.count
-        let present = scenario.filesystems.indices.filter(isPresent)
+        // Mounts check their own files, and the histories know nothing of them.
+        let present = scenario.filesystems.indices.filter { place in
+            isPresent(place) && !scenario.mounts.contains { $0.filesystem == place }
+        }
         world.resumeHistories()
         for place in present + world.filesystems.indices.filter({ world.filesystems[$0].isWhole }) {
             let used = world.filesystems[place].origin ?? place

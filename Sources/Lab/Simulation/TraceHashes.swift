@@ -12,6 +12,8 @@ package struct TraceHashes: Sendable {
         package let seconds: Int?
         package let seed: UInt64
         package var hash: String
+        /// The `EffectHash`; nil for a run without whole nodes.
+        package var effects: String?
 
         /// What is run, without the hash.
         package var name: String {
@@ -23,7 +25,7 @@ package struct TraceHashes: Sendable {
     private static let header = """
         # Trace hashes of runs: every build must come to them, debug and release. After a change of what runs do
         # `make record-hashes` writes this file anew.
-        # scenario, storage (- as it says), seconds of load (- as it says), seed, hash
+        # scenario, storage (- as it says), seconds of load (- as it says), seed, trace hash, effect hash
         """
 
     package var lines: [Line] = []
@@ -33,19 +35,21 @@ package struct TraceHashes: Sendable {
             guard !line.hasPrefix("#"), !line.allSatisfy({ $0 == " " }) else { continue }
             let words = line.split(separator: " ").map(String.init)
             let place = SettingsNode(.scalar(String(line)), file: file, line: number + 1, path: "")
-            guard words.count == 5, let seed = UInt64(words[3]), words[1] == "-" || WorldOptions.StorageKind(rawValue: words[1]) != nil,
+            guard (5...6).contains(words.count), let seed = UInt64(words[3]),
+                words[1] == "-" || WorldOptions.StorageKind(rawValue: words[1]) != nil,
                 words[2] == "-" || Int(words[2]).map({ $0 > 0 && $0 < 100_000 }) == true
             else { throw place.error("expected scenario, storage, seconds, seed and hash") }
             lines.append(
                 Line(
                     scenario: words[0], storage: WorldOptions.StorageKind(rawValue: words[1]), seconds: Int(words[2]), seed: seed,
-                    hash: words[4]))
+                    hash: words[4], effects: words.dropFirst(5).first))
         }
     }
 
     package var text: String {
         let rows = lines.map { line in
             "\(line.scenario) \(line.storage?.rawValue ?? "-") \(line.seconds.map { "\($0)" } ?? "-") \(line.seed) \(line.hash)"
+                + (line.effects.map { " \($0)" } ?? "")
         }
         return ([Self.header] + rows).joined(separator: "\n") + "\n"
     }
@@ -58,12 +62,21 @@ package struct TraceHashes: Sendable {
     }
 
     package func difference(_ line: Line, _ result: RunResult) -> String? {
-        guard result.traceHashText != line.hash else { return nil }
+        guard result.traceHashText != line.hash else {
+            guard let recorded = line.effects, let found = result.effectHashText, found != recorded else { return nil }
+            return "\(line.name): the effect hash is \(found), and \(recorded) is recorded: \(Self.advice)"
+        }
         return "\(line.name): the trace hash is \(result.traceHashText), and \(line.hash) is recorded: \(Self.advice)"
     }
 }
 
 extension Scenario {
+    package var thorough: Scenario {
+        var copy = self
+        copy.options.isThorough = true
+        return copy
+    }
+
     /// With so much load, and nothing expected of how much is done in it.
     package func shortened(to seconds: Int?) -> Scenario {
         guard let seconds else { return self }

@@ -19,6 +19,7 @@ extension World {
         let data = buffer.flatMap { hosts[node].buffers.removeValue(forKey: $0) }
         if index == Self.singleCall { return lastAnswer = (reply, data ?? Content()) }
         if index == Self.nfsFront { return nfsFrontAnswered(request, reply, data, node) }
+        if index >= Self.firstMount { return mountAnswered(index - Self.firstMount, request, reply, data, node) }
         if index < 0 { return cellAnswered(-1 - index, reply, data, request, node) }
         guard clients[index].request == request, clients[index].node == node else { return }
         clients[index].request = nil

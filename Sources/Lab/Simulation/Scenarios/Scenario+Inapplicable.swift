@@ -5,7 +5,7 @@ import Workloads
 extension Scenario {
     /// What membership alone does not have would be passed over.
     static func checkGossip(_ table: SettingsTable) throws(SettingsError) {
-        if let node = table["filesystems"] ?? table["clients"] ?? table["nfs_clients"] {
+        if let node = table["filesystems"] ?? table["clients"] ?? table["nfs_clients"] ?? table["mounts"] {
             throw node.error("a gossip-only scenario has no file systems", hint: "remove filesystems and clients")
         }
         for key in ["late", "idle_volumes", "disk", "storage", "clocks", "nodes_settings", "stays_broken"] {

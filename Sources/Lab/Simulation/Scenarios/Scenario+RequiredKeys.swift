@@ -13,7 +13,7 @@ extension MissingKeys {
         let isSwarm = (try? root.child("swarm")?.flag()) == true
         require(isSwarm ? ["schema"] : ["schema", "name", "title", "nodes", "duration_s"], in: root)
         for item in root.listed(under: "filesystems") { require(["name", "kind", "home"], in: item) }
-        for item in root.listed(under: "clients") + root.listed(under: "nfs_clients") { require(["filesystem"], in: item) }
+        for item in ["clients", "nfs_clients", "mounts"].flatMap(root.listed(under:)) { require(["filesystem"], in: item) }
         for item in root.listed(under: "faults") {
             require(["at_s"] + Self.faultOptions.filter { item.child($0.fault) != nil }.map(\.key), in: item)
         }

@@ -36,7 +36,7 @@ extension Scenario {
     package static let schema = 1
     static let keys = [
         "schema", "name", "title", "swarm", "map", "nodes", "late", "gossip_only", "filesystems", "idle_volumes", "clients", "nfs_clients",
-        "network", "disk", "storage", "clocks", "nodes_settings", "calm_s", "duration_s", "faults", "stays_broken", "expect",
+        "mounts", "network", "disk", "storage", "clocks", "nodes_settings", "calm_s", "duration_s", "faults", "stays_broken", "expect",
     ]
     package static let nodesMax = 64
     package static let gossipNodesMax = 4_000
@@ -95,7 +95,14 @@ extension Scenario {
         if let node = table["filesystems"] { filesystems = try Self.filesystems(node, machines) }
         if let node = table["idle_volumes"] { idleVolumes = try node.integer(in: 0...20_000) }
         if let node = table["clients"] { clients = try Self.clients(node, filesystems, machines) }
-        if let node = table["nfs_clients"] { nfsClients = try Self.nfsClients(node, filesystems, machines) }
+        if let node = table["nfs_clients"] { nfsClients = try Self.clientGroups(node, filesystems, machines, needsNFS: true) }
+        if let node = table["mounts"] {
+            mounts = try Self.clientGroups(node, filesystems, machines, needsNFS: false)
+            let used = clients.map(\.filesystem) + nfsClients.map(\.filesystem)
+            guard !mounts.contains(where: { used.contains($0.filesystem) }) else {
+                throw node.error("mounts cannot share a file system with other clients", hint: "add a file system for them")
+            }
+        }
         var reader = FaultReader(options, duration: duration, filesystems: filesystems, gossipOnly: gossipOnly)
         if let node = table["faults"] { faults = try reader.read(node) }
         if let node = table["stays_broken"] { minority = try reader.minority(node, faults) }
@@ -198,14 +205,14 @@ extension Scenario {
         return (place, regions)
     }
 
-    private static func nfsClients(
-        _ node: SettingsNode, _ filesystems: [Filesystem], _ machines: [WorldOptions.Machines]
+    private static func clientGroups(
+        _ node: SettingsNode, _ filesystems: [Filesystem], _ machines: [WorldOptions.Machines], needsNFS: Bool
     ) throws(SettingsError) -> [NFSClientPlan] {
         var out: [NFSClientPlan] = []
         for item in try node.list(limit: 100) {
             let table = try item.table(["filesystem", "regions", "per_region"])
             let (place, regions) = try usage(table, filesystems, machines)
-            guard filesystems[place].kind == .nfs else {
+            guard !needsNFS || filesystems[place].kind == .nfs else {
                 throw item.error("\(filesystems[place].name) is a volume; nfs_clients require a network file system")
             }
             out.append(

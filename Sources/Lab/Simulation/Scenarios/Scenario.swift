@@ -80,6 +80,7 @@ package struct Scenario: Sendable {
     package var idleVolumes = 0
     package var clients: [ClientPlan] = []
     package var nfsClients: [NFSClientPlan] = []
+    package var mounts: [NFSClientPlan] = []
     /// How long clients work and faults happen.
     package var duration: Duration = .seconds(60)
     package var faults: [TimedFault] = []
@@ -106,6 +107,8 @@ package struct RunResult: Sendable {
     package var scenario: String
     package var seed: UInt64
     package var traceHash: UInt64
+    /// See `WorldOptions.isThorough`.
+    package var effectHash: UInt64?
     package var simulated: Duration
     package var violations: [Violation]
     package var statistics: WorldStatistics
@@ -135,8 +138,11 @@ package struct RunResult: Sendable {
         self.timeline = timeline
     }
 
-    package var traceHashText: String {
-        let digits = String(traceHash, radix: 16)
+    package var traceHashText: String { Self.text(traceHash) }
+    package var effectHashText: String? { effectHash.map(Self.text) }
+
+    private static func text(_ hash: UInt64) -> String {
+        let digits = String(hash, radix: 16)
         return String(repeating: "0", count: 16 - digits.count) + digits
     }
 }

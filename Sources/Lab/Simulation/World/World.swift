@@ -47,6 +47,7 @@ struct World {
         case overdue(client: Int, turn: UInt64)
         case cell(Int, turn: UInt64)
         case cellOverdue(Int, turn: UInt64)
+        case mount(Int, turn: UInt64)
         indirect case nfs(NFSStep)
         indirect case fault(Fault)
         /// The operator's next look at the cluster.
@@ -96,6 +97,7 @@ struct World {
 
     var filesystems: [FilesystemInWorld] = []
     var clients: [Client] = []
+    var mounts: [SimulatedMount] = []
     /// Clients that carry out workloads, and what their calls cost beside the model (`World+Cells`).
     var cells: [WorkloadCell] = []
     var costs = WorkloadCosts.none
@@ -123,6 +125,7 @@ struct World {
     var unrestUntil: Int64 = 0
     var violations: [Violation] = []
     var trace: Trace
+    var effectHash: EffectHash?
     /// Looks at events of nodes as they happen; nil in all runs but one that is stepped through.
     var replay: Replay?
     var statistics = WorldStatistics()
@@ -146,6 +149,7 @@ struct World {
         self.options = options
         self.mutant = mutant
         makeStorage = storage
+        effectHash = options.isThorough ? EffectHash() : nil
         chance = SeededGenerator(seed: SeededGenerator.mix(seed &+ 0x41_74_6F_6C_6C))
         weather = options.weather
         trace = Trace(seed: seed, sink: sink)
@@ -228,6 +232,7 @@ struct World {
         case .overdue(let index, let turn): overdue(index, turn)
         case .cell(let index, let turn): cellGoesOn(index, turn)
         case .cellOverdue(let index, let turn): cellOverdue(index, turn)
+        case .mount(let index, let turn): runMount(index, turn: turn)
         case .nfs(let step): perform(step)
         case .fault(let fault): apply(fault)
         case .operate: operate()
@@ -264,6 +269,7 @@ struct World {
     }
 
     mutating func interpret(_ effects: inout [Effect], of node: Int) {
+        effectHash?.add(effects, of: node)
         effects.drain { interpret($0, of: node) }
         self.effects = effects
     }

@@ -25,6 +25,8 @@ package struct WorldOptions: Sendable {
     package var machines: [Machines]
     /// Machines that are not there at first, by number from 0: they join when a fault says so, and found nothing.
     package var late: [Int] = []
+    /// Computes the `EffectHash`, which slows a run down.
+    package var isThorough = false
     /// The feature level that the founders declare until they are upgraded (`Fault.raiseLevel`).
     package var firstLevel = FeatureLevel.newest
     package var weather = NetworkWeather()

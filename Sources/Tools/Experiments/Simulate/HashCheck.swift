@@ -24,8 +24,10 @@ package struct HashCheck {
         var table = try read()
         let results = try await runAll(table.lines)
         guard !records else {
-            let changed = zip(table.lines, results).count { $0.hash != $1.traceHashText }
-            for (place, result) in results.enumerated() { table.lines[place].hash = result.traceHashText }
+            let changed = zip(table.lines, results).count { $0.hash != $1.traceHashText || $0.effects != $1.effectHashText }
+            for (place, result) in results.enumerated() {
+                (table.lines[place].hash, table.lines[place].effects) = (result.traceHashText, result.effectHashText)
+            }
             try LocalFiles.write(table.text, to: path)
             return Terminal.line("wrote \(path): \(results.count) runs, \(changed) changed")
         }
@@ -81,11 +83,12 @@ package struct HashCheck {
     }
 
     private static func run(_ line: TraceHashes.Line) throws -> RunResult {
-        let source = try readingSettings {
+        var source = try readingSettings {
             try ScenarioSource(line.scenario, map: ScenarioSource.defaultMap, storage: line.storage, seconds: line.seconds)
         } failure: {
             .usage("simulate", "hashes", $0)
         }
+        source.isThorough = true
         return source.run(line.seed, mutant: nil, keepsTimeline: false, sink: nil) { _ in true }
     }
 }

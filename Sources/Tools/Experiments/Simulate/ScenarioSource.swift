@@ -20,6 +20,7 @@ package struct ScenarioSource: Sendable {
     private let seconds: Int?
     /// The map that the scenario's file names; nil where `--map` chooses.
     let ownMap: String?
+    var isThorough = false
 
     package init(_ name: String, map: String, storage: WorldOptions.StorageKind? = nil, gossip: GossipProtocol = .full, seconds: Int? = nil)
         throws
@@ -57,7 +58,7 @@ package struct ScenarioSource: Sendable {
         let needsStorage = isStorageMutant(mutant)
         var scenario = fixed ?? .swarm(map, seed: seed, storage: needsStorage ? .real : storage)
         if needsStorage { scenario.options.storage = .real }
-        scenario.gossipProtocol = gossip
+        (scenario.gossipProtocol, scenario.options.isThorough) = (gossip, isThorough)
         return scenario.shortened(to: seconds)
     }
 
