@@ -55,7 +55,7 @@ DESTDIR ?=
 # The directory in which `make demo` and `make bench` create their temporary cluster; by default TMPDIR or /var/tmp.
 DEMO_DIR ?=
 
-.PHONY: demo test test-long build release packages test-packages check format format-check bench soak soak-mount fuzz mutants hashes record-hashes scenarios clean \
+.PHONY: demo test test-long build release packages test-packages check format format-check bench soak soak-mount fuzz mutants hashes record-hashes record-baseline check-baseline scenarios clean \
     docs docs-check lint python-environment test-python test-browser test-client quick bench-python bench-dashboard bench-trees bench-follow \
     install uninstall dist test-dist test-operator test-mounts test-containers test-kubernetes kubernetes-tests test-s3 test-upgrade bench-s3 \
     bench-weights bench-datasets bench-release bench-traces test-old-kernel pictures toolchain test-systemd
@@ -299,6 +299,16 @@ hashes: release
 
 record-hashes: release
 	$$(./deploy/binary-path.sh $(SCRATCH)/release release) simulate hashes --record
+
+# Proves that a refactoring changes no behaviour: record the hashes of SEEDS seeds and all scenarios before it, and check them after it.
+BASELINE ?= $(SCRATCH)/baseline-hashes.txt
+record-baseline: release
+	{ seq -f 'swarm - - %.0f 0' $(SEEDS); seq -f 'mount-failover - - %.0f 0' 2 50; \
+	    for file in simulations/scenarios/*.yaml; do echo "$$(basename "$$file" .yaml) - - 1 0"; done; } > $(BASELINE)
+	$$(./deploy/binary-path.sh $(SCRATCH)/release release) simulate hashes --hashes $(BASELINE) --record
+
+check-baseline: release
+	$$(./deploy/binary-path.sh $(SCRATCH)/release release) simulate hashes --hashes $(BASELINE)
 
 toolchain:
 	@./deploy/check-toolchain.sh
