@@ -27,6 +27,13 @@ import Testing
         }
     }
 
+    @Test func theTableOfOperationsHasNoDefault() throws {
+        let file = try #require(ImportTests.sources("FileAPI").first { $0.lastPathComponent == "FileOperation+Traits.swift" })
+        for line in try ImportTests.lines(file) {
+            #expect(line.prefixMatch(of: /\s*(default|case _)\b/) == nil, "list the operations, so that a new one does not compile")
+        }
+    }
+
     @Test func foldersStaySmall() {
         let files = (ImportTests.table.keys + ["atoll"]).flatMap(ImportTests.sources)
         for (folder, files) in Dictionary(grouping: files, by: { $0.deletingLastPathComponent().path }) {

@@ -100,32 +100,3 @@ extension ChangeBatch.Action {
         }
     }
 }
-
-extension FileOperation {
-    /// Whether `ChangeBatch.Action.operation` may hold it.
-    package var fitsInBatch: Bool {
-        switch self {
-        case .makeDirectory, .remove, .rename, .link, .symlink, .setAttributes, .setXattr: true
-        case .mount(.keepingOrphan(.remove)), .mount(.keepingOrphan(.rename)), .mount(.dropOrphan): true
-        default: false
-        }
-    }
-
-    /// Whether file content accompanies the request.
-    package var takesPayload: Bool {
-        switch self {
-        case .write, .batch: true
-        case .sequenced(let operation, _): operation.takesPayload
-        default: false
-        }
-    }
-
-    /// Whether file content accompanies the reply.
-    package var returnsPayload: Bool {
-        switch self {
-        case .read, .readFiles: true
-        case .mount(let step): step.operation?.returnsPayload ?? false
-        default: false
-        }
-    }
-}

@@ -88,23 +88,4 @@ extension FileOperation {
     }
 
     private var shortObject: String { object.utf8.count > 300 ? String(object.prefix(60)) + "…" : object }
-
-    package var paths: [FilePath] {
-        switch self {
-        case .stat(let path, _), .list(let path, _, _), .open(let path, _), .makeDirectory(let path, _, _), .remove(let path, _),
-            .symlink(_, let path), .readLink(let path), .setAttributes(let path, _), .getXattr(let path, _), .setXattr(let path, _, _, _),
-            .removeXattr(let path, _), .listXattrs(let path), .makeNode(let path, _, _, _), .zeroRange(let path, _, _, _),
-            .make(let path, _), .seek(let path, _, _), .extents(let path, _, _), .lookup(let path, _), .allocate(let path, _, _, _):
-            [path]
-        case .rename(let from, let to, _), .copy(let from, let to, _), .link(let from, let to), .exchange(let from, let to),
-            .copyRange(let from, let to, _):
-            [from, to]
-        case .checked(let change, _, let telling): change.paths + telling
-        case .asClient(let operation, _), .sequenced(let operation, _): operation.paths
-        case .mount(let step): step.operation?.paths ?? []
-        case .batch(let batch): batch.changes.flatMap(\.action.paths)
-        case .readFiles(let paths): paths
-        default: []
-        }
-    }
 }

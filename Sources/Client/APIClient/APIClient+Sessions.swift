@@ -116,23 +116,4 @@ extension FileOperation {
         case .mount: word
         }
     }
-
-    /// Where it is not known whether it took effect. What is written to a place is the same twice.
-    var mayBeSentAgain: Bool { if case .write(_, let offset) = self { offset != .max } else { changesNothing } }
-
-    private var changesNothing: Bool {
-        switch self {
-        case .stat, .list, .read, .sync, .flush, .testLock, .readLink, .getXattr, .listXattrs, .statistics, .sessionStatus, .history, .diff,
-            .conflicts, .seek, .extents, .readFiles:
-            true
-        case .open(_, .read): true
-        case .mount(let step): step.operation?.readsView ?? false
-        // Made twice with the same number it is made once.
-        case .make(_, let object): object.verifier != 0 && (object.form == .file || object.form == .directory)
-        case .open, .write, .close, .makeDirectory, .remove, .rename, .exchange, .link, .symlink, .makeNode, .setAttributes, .zeroRange,
-            .allocate, .copy, .copyRange, .setXattr, .removeXattr, .lock, .unlock, .client, .checked, .lookup, .asClient, .commit, .reload,
-            .rollback, .resolveConflict, .clone, .configureRetention, .prune, .configureQuota, .batch, .sequenced, .resume, .versions:
-            false
-        }
-    }
 }

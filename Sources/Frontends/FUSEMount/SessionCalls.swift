@@ -137,17 +137,6 @@ final class SessionCalls: Sendable {
     }
 }
 
-extension FileOperation {
-    /// Whether it changes a file's size or bytes without a handle.
-    fileprivate var changesContent: Bool {
-        switch self {
-        case .zeroRange, .copyRange, .allocate(_, _, _, extend: true): true
-        case .setAttributes(_, let changes): changes.size != nil
-        default: false
-        }
-    }
-}
-
 extension FileValue {
     static var unexpected: FileFailure { .refused(.ioError, "use", "unexpected reply from the node") }
 

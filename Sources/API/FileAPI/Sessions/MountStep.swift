@@ -87,24 +87,6 @@ package struct ObjectFates: Hashable, Sendable, XDRCodable {
 }
 
 extension FileOperation {
-    /// Whether it reads the session's tree and changes nothing.
-    package var readsView: Bool {
-        switch self {
-        case .stat, .list, .open(_, .read), .read, .readFiles, .readLink, .getXattr, .listXattrs, .seek, .extents: true
-        default: false
-        }
-    }
-
-    /// Whether a network file system can keep a receipt for it. Each of these makes at most one change in the log.
-    package var hasReceipt: Bool {
-        switch self {
-        case .make, .makeDirectory, .makeNode, .symlink, .link, .remove, .rename, .exchange, .copy, .setAttributes, .setXattr, .removeXattr,
-            .zeroRange, .allocate, .copyRange, .flush, .sync, .close(_, abandon: false), .mount(.ifNamed):
-            true
-        default: false
-        }
-    }
-
     /// The operation inside a `MountStep`, or this one.
     package var unwrapped: FileOperation { if case .mount(let step) = self { step.operation ?? self } else { self } }
 }

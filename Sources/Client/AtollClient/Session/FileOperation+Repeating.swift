@@ -2,33 +2,6 @@ import FileAPI
 import Primitives
 import Synchronization
 
-extension FileOperation {
-    var handle: HandleID? {
-        switch self {
-        case .read(let handle, _, _), .write(let handle, _), .sync(let handle), .flush(let handle), .close(let handle, _),
-            .lock(let handle, _, _, _), .unlock(let handle, _), .testLock(let handle, _, _):
-            handle
-        case .mount(let step): step.operation?.handle
-        default: nil
-        }
-    }
-
-    func with(handle: HandleID) -> FileOperation {
-        switch self {
-        case .read(_, let offset, let length): .read(handle: handle, offset: offset, length: length)
-        case .write(_, let offset): .write(handle: handle, offset: offset)
-        case .sync: .sync(handle: handle)
-        case .flush: .flush(handle: handle)
-        case .close(_, let abandon): .close(handle: handle, abandon: abandon)
-        case .lock(_, let range, let exclusive, let wait): .lock(handle: handle, range: range, exclusive: exclusive, wait: wait)
-        case .unlock(_, let range): .unlock(handle: handle, range: range)
-        case .testLock(_, let range, let exclusive): .testLock(handle: handle, range: range, exclusive: exclusive)
-        case .mount(.inView(let view, let query)): .mount(.inView(view, query.with(handle: handle)))
-        default: self
-        }
-    }
-}
-
 // Network file systems below feature level 12, which keep no receipts: the outcome of a name change whose reply was lost is decided by the
 // inodes that the names now have. If another client has changed them too, the outcome is unknown and the operation fails.
 

@@ -237,20 +237,7 @@ extension SessionEndpoint.OpenFile {
 
 extension FileOperation {
     /// The files whose content it uses without a handle.
-    fileprivate var contentPaths: [FilePath] {
-        switch self {
-        case .zeroRange, .allocate, .copyRange: paths
-        case .setAttributes(_, let changes) where changes.size != nil: paths
-        default: []
-        }
-    }
-
-    var storesWrites: Bool {
-        switch self {
-        case .write, .flush, .sync: true
-        default: false
-        }
-    }
+    fileprivate var contentPaths: [FilePath] { if case .allocate = self { paths } else { changesContent ? paths : [] } }
 
     /// A close that drops what is unflushed; any other operation stays.
     var abandoning: FileOperation { if case .close(let handle, _) = self { .close(handle: handle, abandon: true) } else { self } }

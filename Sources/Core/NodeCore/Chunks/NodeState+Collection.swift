@@ -32,12 +32,8 @@ extension NodeState {
 
     private static func usesChunks(_ kind: RequestKind) -> Bool {
         switch kind {
-        case .operation(_, _, let operation, _):
-            switch operation {
-            // These can wait for long. A volume commit is covered by its session, and then by `proposalsInFlight`.
-            case .lock, .reload, .commit, .versions: return false
-            default: return true
-            }
+        // A volume commit is covered by its session, and then by `proposalsInFlight`.
+        case .operation(_, _, let operation, _): return !operation.mayWaitLong
         case .compound, .clone: return true
         case .open, .catalog, .background: return false
         }

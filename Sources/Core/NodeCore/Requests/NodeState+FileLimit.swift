@@ -80,13 +80,3 @@ extension NodeState {
             hint: "delete files (on a volume, commit that), or add memory and raise limits.files in the node's configuration")
     }
 }
-
-extension FileOperation {
-    fileprivate var mayCreate: Bool {
-        switch self {
-        case .make, .makeDirectory, .makeNode, .symlink, .copy, .batch, .open(_, .create), .open(_, .replace): true
-        case .checked(let change, _, _): change.mayCreate
-        default: false
-        }
-    }
-}

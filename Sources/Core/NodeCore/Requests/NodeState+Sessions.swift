@@ -348,28 +348,3 @@ extension NodeState {
         return remoteFiles.isKept(payload.buffer) || sessions[session]?.nfs?.handles[handle]?.held?.payload == payload.buffer
     }
 }
-
-extension FileOperation {
-    /// Whether it gives up something that would block other clients after an undelete.
-    fileprivate var releasesClaim: Bool {
-        switch self {
-        case .unlock, .resume(.release), .resume(.changeWriter(.release)): true
-        default: false
-        }
-    }
-
-    fileprivate var waitsForOthers: Bool {
-        switch self {
-        case .lock(_, _, _, wait: true), .versions(.awaitTag), .versions(.awaitVersions): true
-        default: false
-        }
-    }
-
-    fileprivate var locksExclusively: Bool {
-        switch self {
-        case .lock(_, _, let exclusive, _), .mount(.reclaimLock(_, _, let exclusive, _)): exclusive
-        case .checked(let operation, _, _), .asClient(let operation, _): operation.locksExclusively
-        default: false
-        }
-    }
-}

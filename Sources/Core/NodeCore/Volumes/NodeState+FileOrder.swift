@@ -147,8 +147,7 @@ extension VolumeSession {
         case .close(let id, abandon: false) where handles[id]?.isWritable == true:
             return Scope(files: handles[id]?.inode.map { [$0] } ?? [], writer: id)
         case .read(let id, _, _) where handles[id]?.pinned == nil: return Scope(files: handles[id]?.inode.map { [$0] } ?? [])
-        case .setAttributes, .zeroRange, .allocate, .copyRange, .seek, .extents, .open(_, .create(_, _, truncate: true)):
-            return Scope(files: files(operation.paths))
+        case .open(_, .create(_, _, truncate: true)): return Scope(files: files(operation.paths))
         case .stat, .open, .lookup: return Scope(files: files(operation.paths), storesStages: false)
         case .readFiles(let paths): return Scope(files: files(paths, translates: true))
         case .batch(let batch):
@@ -161,9 +160,8 @@ extension VolumeSession {
             }
             return Scope(files: files(paths, translates: true))
         case .copy: return Scope(files: nil)
-        case .commit, .reload, .rollback, .resume(.settle), .resume(.checkpoint), .resume(.attempt):
-            return Scope(files: nil, storesStages: false)
-        default: return Scope()
+        case _ where operation.changesVersion: return Scope(files: nil, storesStages: false)
+        default: return operation.usesContent ? Scope(files: files(operation.paths)) : Scope()
         }
     }
 }

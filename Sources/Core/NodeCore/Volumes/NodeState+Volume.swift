@@ -155,7 +155,7 @@ extension NodeState {
     {
         guard !progress.session.holdsVersion, let volume = sessions[session.id]?.volume else { return }
         switch operation {
-        case .commit, .reload, .rollback, .resume(.settle), .resume(.checkpoint), .resume(.attempt):
+        case _ where operation.changesVersion:
             guard !volume.isChangingVersion else { try requests.wait(for: .version(session.id)) }
             progress.session.holdVersion()
             _ = updateVolume(session.id) { $0.isChangingVersion = true }

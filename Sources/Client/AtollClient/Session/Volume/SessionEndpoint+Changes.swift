@@ -226,9 +226,7 @@ extension SessionEndpoint.State {
         switch operation {
         case .write(let handle, let offset): return files[handle]?.isFlushDue(beforeWriteAt: offset) == true ? [handle] : []
         case .read(let handle, _, _): objects = files[handle].map { [$0.object] } ?? []
-        case .setAttributes, .zeroRange, .allocate, .copyRange, .seek, .extents, .readFiles:
-            objects = operation.paths.filter(\.components.isEmpty).map(\.base)
-        default: break
+        default: if operation.usesContent { objects = operation.paths.filter(\.components.isEmpty).map(\.base) }
         }
         return objects.flatMap { volume.writers[$0] ?? [] }.filter { files[$0]?.unflushed.isEmpty == false }
     }
@@ -324,12 +322,5 @@ extension FileOperation {
 
     fileprivate var readsNames: Bool {
         if case .list = self { true } else { paths.contains { !$0.components.isEmpty } }
-    }
-
-    fileprivate var needsHandle: Bool {
-        switch self {
-        case .open, .make: true
-        default: false
-        }
     }
 }
