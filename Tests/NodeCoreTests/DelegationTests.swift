@@ -333,13 +333,13 @@ import Testing
         guard case .failed(let early) = try apply(.client(NodeID(1), .delegate(file.inode, name, writes: false)), at: 2) else {
             throw Wrong()
         }
-        #expect(early.code == .busy && !early.isRecall)
+        #expect(early.code == .busy && !early.has(.recall))
         #expect(try apply(.client(NodeID(1), .delegate(file.inode, name, writes: false)), at: 10) == .attributes(file))
 
         let removal = change(.unlink(parent: .root, name: [97]))
         for _ in 0..<2 {
             guard case .failed(let refused) = try apply(removal, at: 11, sequence: 1) else { throw Wrong() }
-            #expect(refused.isRecall)
+            #expect(refused.has(.recall))
         }
         var bytes: [UInt8] = []
         machine.encodeSnapshot { bytes += $0 }
@@ -355,14 +355,14 @@ import Testing
             .client(NodeID(1), .delegate(file.inode, NFSDelegationName(client: client.number, number: number), writes: true))
         }
         guard case .failed(let locked) = try apply(delegate(5), at: 12) else { throw Wrong() }
-        #expect(locked.code == .busy && !locked.isRecall)
+        #expect(locked.code == .busy && !locked.has(.recall))
         #expect(try apply(.unlock(file.inode, range, other), at: 12) == .done)
         #expect(try apply(delegate(6), at: 12) == .attributes(file))
         for refused in [
             FilesCommand.Body.namespace(cut), .clientChange(client.number + 1, cut), .lock(file.inode, range, exclusive: false, other),
         ] {
             guard case .failed(let failure) = try apply(refused, at: 12) else { throw Wrong() }
-            #expect(failure.isRecall)
+            #expect(failure.has(.recall))
         }
         bytes = []
         machine.encodeSnapshot { bytes += $0 }

@@ -91,7 +91,7 @@ import Testing
         let (holder, denier) = (try log.register(1, of: 1), try log.register(2, of: 2, denies: true))
         #expect(try log.ask(.delegate(log.file, NFSDelegationName(client: holder, number: 1), writes: false), of: 1) == nil)
         let again = try log.register(1, of: 1, start: 2)
-        #expect(try log.ask(log.reserving(denier, access: 1, deny: 1), of: 2)?.isRecall == true)
+        #expect(try log.ask(log.reserving(denier, access: 1, deny: 1), of: 2)?.has(.recall) == true)
         #expect(try log.ask(.forfeit(again), of: 1) == nil)
         #expect(try log.ask(log.reserving(denier, access: 1, deny: 1), of: 2) == nil)
     }

@@ -88,6 +88,8 @@ package struct FileFailure: Error, Hashable, Sendable, CustomStringConvertible {
     }
 
     package let code: Code
+    /// Whether the node certainly never saw the request. Only the API client's retry loop uses it; it is neither encoded nor compared.
+    package var wasNotSent = false
     /// What was asked, such as `read`.
     package let operation: String
     /// Of what: a path, a handle, a name.
@@ -103,6 +105,12 @@ package struct FileFailure: Error, Hashable, Sendable, CustomStringConvertible {
         self.cause = cause
         self.hint = hint
     }
+
+    package static func == (a: FileFailure, b: FileFailure) -> Bool {
+        (a.code, a.operation, a.object, a.cause, a.hint) == (b.code, b.operation, b.object, b.cause, b.hint)
+    }
+
+    package func hash(into hasher: inout Hasher) { hasher.combine(cause) }
 
     package var description: String { "\(operation) \(object): \(cause)" + (hint.isEmpty ? "" : "; \(hint)") }
 }

@@ -36,9 +36,12 @@ package struct S3Error: Error, Hashable, Sendable {
     package let message: String
     /// Further elements of the error document.
     package let details: [XML]
+    /// For the gateway's own decisions. It is not sent.
+    package let reason: Reason?
+    package enum Reason: Sendable { case behindLink }
 
-    package init(_ code: Code, _ message: String, details: [XML] = []) {
-        self.details = details
+    package init(_ code: Code, _ message: String, details: [XML] = [], reason: Reason? = nil) {
+        (self.details, self.reason) = (details, reason)
         self.code = code
         self.message = message
     }

@@ -13,7 +13,7 @@ extension APIClient {
             var call = Call(.GET, "/v1/filesystems/\(filesystem)/content?max_age_ms=\(age)", object: "\(filesystem)", isRepeatable: false)
             call.timeout = min(max(deadline - .now, .milliseconds(100)), .seconds(30))
             do throws(FileFailure) { return try ContentHealth(json: try await json(call)) } catch {
-                guard error.code == .timedOut, error.operation == "survey", .now < deadline, !Task.isCancelled else { throw error }
+                guard error.code == .timedOut, error.has(.inSurvey), .now < deadline, !Task.isCancelled else { throw error }
             }
         }
     }

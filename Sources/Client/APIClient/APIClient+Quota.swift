@@ -3,11 +3,6 @@ package import FileAPI
 internal import NIOHTTP1
 package import Primitives
 
-extension FileFailure {
-    /// Whether the node that answered lacks the route, because it runs an older version.
-    package var isMissingRoute: Bool { code == .notFound && cause == "there is no such route" }
-}
-
 extension APIClient {
     /// The space that a file system uses, and its quota. Fails without retrying if the file system is unavailable.
     package func space(of filesystem: FilesystemID, within: Duration? = nil) async throws(FileFailure) -> FilesystemSpace {

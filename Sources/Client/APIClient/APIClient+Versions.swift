@@ -109,7 +109,7 @@ extension APIClient {
     /// For a route that older nodes lack.
     func json(_ call: Call, feature: String) async throws(FileFailure) -> JSON {
         do throws(FileFailure) { return try await json(call) } catch {
-            guard error.isMissingRoute else { throw error }
+            guard error.has(.missingRoute) else { throw error }
             throw FileFailure(
                 .notSupported, operation: error.operation, object: call.object, cause: "the node's version has no \(feature)",
                 hint: "upgrade the cluster")

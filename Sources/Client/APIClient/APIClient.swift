@@ -180,7 +180,7 @@ package struct APIClient: Sendable {
         while true {
             do throws(FileFailure) { return try await once() } catch let failed {
                 guard failed.code.isRetryable, isRepeatable || failed.wasNotSent, failed.code != .wouldBlock, failed.code != .busy,
-                    !failed.isAboutTLS, clock.now + pause < giveUp
+                    !failed.has(.tlsRefused), clock.now + pause < giveUp
                 else { throw failed.withoutMark }
                 observed.willRepeat(after: failed.withoutMark)
                 do {

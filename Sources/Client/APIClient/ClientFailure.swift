@@ -7,19 +7,18 @@ internal import NIOSSL
 internal import Primitives
 
 extension FileFailure {
-    /// Marks a failure of which it is known that the node never saw the request; it is taken off before anyone reads it.
-    private static let mark = "\u{1}"
-
-    var wasNotSent: Bool { hint.hasSuffix(Self.mark) }
-
-    var withoutMark: FileFailure {
-        wasNotSent ? FileFailure(code, operation: operation, object: object, cause: cause, hint: String(hint.dropLast())) : self
-    }
+    /// Clears `wasNotSent`, which must not leave its request: this failure may go on to fail another request that was sent.
+    var withoutMark: FileFailure { FileFailure(code, operation: operation, object: object, cause: cause, hint: hint) }
 
     /// What the HTTP client threw, in the words of this project.
     init(_ error: any Error, call: APIClient.Call, address: String) {
         func make(_ code: Code, _ cause: String, hint: String = "") -> FileFailure {
             FileFailure(code, operation: call.method.rawValue, object: call.object, cause: cause, hint: hint)
+        }
+        func notSent(_ cause: String, hint: String) -> FileFailure {
+            var failure = make(.unavailable, cause, hint: hint)
+            failure.wasNotSent = true
+            return failure
         }
         // A repeatable POST is a query, or does no harm if it has taken effect.
         let isHarmless = [.GET, .HEAD].contains(call.method) || call.method == .POST && call.isRepeatable
@@ -28,9 +27,9 @@ extension FileFailure {
         case let failure as FileFailure: self = failure
         case let error as NeverSent:
             let reason = error.cause.map { ": \(($0 as? FileFailure)?.cause ?? "\($0)")" } ?? ""
-            self = make(.unavailable, "no connection to \(address) for operations\(reason)", hint: "see `atoll status`" + Self.mark)
+            self = notSent("no connection to \(address) for operations\(reason)", hint: "see `atoll status`")
         case let error as HTTPClientError where [.connectTimeout, .tlsHandshakeTimeout, .getConnectionFromPoolTimeout].contains(error):
-            self = make(.unavailable, "no connection to \(address) in time", hint: "see `atoll status`" + Self.mark)
+            self = notSent("no connection to \(address) in time", hint: "see `atoll status`")
         case let error as HTTPClientError where error == .deadlineExceeded || error == .readTimeout || error == .writeTimeout:
             // Nothing of an upload is kept before its last byte has come.
             self =
@@ -47,15 +46,12 @@ extension FileFailure {
                 .unavailable, "\(address) closed the connection before the response arrived",
                 hint: unanswered)
         case is NIOConnectionError:
-            self = make(
-                .unavailable, "nothing listens at \(address)", hint: "is the cluster up? see `atoll status` and `atoll up`" + Self.mark)
+            self = notSent("nothing listens at \(address)", hint: "is the cluster up? see `atoll status` and `atoll up`")
         case let error as IOError where error.errnoCode == 111:
-            self = make(
-                .unavailable, "nothing listens at \(address)", hint: "is the cluster up? see `atoll status` and `atoll up`" + Self.mark)
+            self = notSent("nothing listens at \(address)", hint: "is the cluster up? see `atoll status` and `atoll up`")
         case NIOSSLError.handshakeFailed:
-            self = make(
-                .unavailable, "\(address) did not complete the TLS handshake",
-                hint: "is this the node's listen.https port? see `atoll status`" + Self.mark)
+            self = notSent(
+                "\(address) did not complete the TLS handshake", hint: "is this the node's listen.https port? see `atoll status`")
         case is IOError, is ChannelError, is HTTPParserError, is NIOSSLError, is BoringSSLError:
             self = make(
                 .unavailable, "the connection to \(address) broke before the response arrived",

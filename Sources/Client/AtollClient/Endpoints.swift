@@ -61,7 +61,7 @@ final class Endpoints: Sendable {
                     guard let failure = error as? FileFailure, [.unavailable, .timedOut, .overloaded].contains(failure.code),
                         isIdempotent || !wasSent, .now + pause * 2 < end, !Task.isCancelled
                     else { throw error }
-                    if failure.isAboutTLS { refusals += 1 }
+                    if failure.has(.tlsRefused) { refusals += 1 }
                     guard refusals < candidates.count else { throw error }
                 }
             }

@@ -15,7 +15,7 @@ package struct LockFence: Hashable, Sendable, XDRCodable {
 
     package var failure: FileFailure {
         FileFailure(
-            .ioError, operation: "use", object: "\(inode)", cause: FileFailure.lockLoss,
+            .ioError, operation: "use", object: "\(inode)", cause: FileFailure.Wording.lockLost,
             hint: "unlock or close the file; another client may have changed it")
     }
 

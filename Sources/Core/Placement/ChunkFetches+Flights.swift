@@ -96,9 +96,9 @@ extension ChunkFetches {
     }
 
     /// Remembers an attempt that failed.
-    mutating func note(_ chunk: ChunkID, _ node: NodeID, _ reason: String) {
+    mutating func note(_ chunk: ChunkID, _ node: NodeID, _ reason: String, lacksCopy: Bool = false) {
         guard let flight = flights[chunk], flight.tried.count < settings.maximumAttempts else { return }
-        flights[chunk]?.tried.append(FetchFailure.Attempt(node: node, reason: String(reason.prefix(120))))
+        flights[chunk]?.tried.append(FetchFailure.Attempt(node: node, reason: String(reason.prefix(120)), lacksCopy: lacksCopy))
     }
 
     /// A chunk is here: its waiters come nearer to their end, other attempts at it stop.

@@ -113,7 +113,7 @@ extension ChunkFetches {
         guard let transfer = transfers[id], transfer.pending.contains(where: { $0.id == chunk }) else { return }
         _ = transfers.update(id) { $0.pending.removeAll { $0.id == chunk } }
         flights[chunk]?.transfers.removeAll { $0 == id }
-        note(chunk, transfer.source.node, reason)
+        note(chunk, transfer.source.node, reason, lacksCopy: true)
         if transfers[id]?.pending.isEmpty ?? false { finish(id, isCancelled: false, now, &effects) }
         advance(chunk, now, &effects)
     }

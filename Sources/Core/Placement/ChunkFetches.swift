@@ -89,6 +89,8 @@ package struct FetchFailure: Hashable, Sendable, CustomStringConvertible {
     package struct Attempt: Hashable, Sendable {
         package let node: NodeID
         package let reason: String
+        /// Whether the node has replied that it has no intact copy.
+        package var lacksCopy = false
     }
     package enum Cause: Hashable, Sendable {
         case noSource

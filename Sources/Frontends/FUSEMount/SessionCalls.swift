@@ -75,7 +75,7 @@ final class SessionCalls: Sendable {
             } catch {
                 if error.isUndecided { await undecided?.didTimeOut(operation, in: nodes) }
                 if error.isUndecided, operation.changesContent, let file = numbers.last { didLeaveUndecided(file) }
-                guard error.isMove, !isRetired, attempt < Self.attempts else { throw error }
+                guard error.has(.sessionMoved), !isRetired, attempt < Self.attempts else { throw error }
                 if attempt > 2 { try? await Task.sleep(for: .milliseconds(attempt)) }
             }
         }

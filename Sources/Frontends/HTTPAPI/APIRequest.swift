@@ -117,7 +117,8 @@ struct APIRequest: Sendable {
         do {
             return try JSONParser.parse(Array(bytes.readableBytesView), valueLimit: 100_000)
         } catch {
-            throw FileFailure(.invalid, operation: "decode", object: "body", cause: "invalid JSON: \(error)", hint: "see /v1/openapi.json")
+            throw FileFailure(
+                .invalid, operation: "decode", object: "body", cause: "invalid JSON: \(error)", hint: FileFailure.Wording.seeSchema)
         }
     }
 

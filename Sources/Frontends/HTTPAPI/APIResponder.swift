@@ -100,12 +100,12 @@ struct APIResponder: Sendable {
         case .none:
             if let page = try await dashboard.response(to: request, path: path, query: query) { return page }
             throw FileFailure(
-                .notFound, operation: request.method.rawValue, object: String(path.prefix(200)), cause: "there is no such route",
-                hint: "see /v1/openapi.json")
+                .notFound, operation: request.method.rawValue, object: String(path.prefix(200)), cause: FileFailure.Wording.missingRoute,
+                hint: FileFailure.Wording.seeSchema)
         case .otherMethods(let methods):
             let failure = FileFailure(
                 .notSupported, operation: request.method.rawValue, object: String(path.prefix(200)),
-                cause: "this route accepts \(methods.joined(separator: ", "))", hint: "see /v1/openapi.json")
+                cause: "this route accepts \(methods.joined(separator: ", "))", hint: FileFailure.Wording.seeSchema)
             var response = Response.failure(failure, status: 405)
             response.headers[.allow] = methods.joined(separator: ", ")
             return response
@@ -150,7 +150,7 @@ struct APIResponder: Sendable {
 
     private static func unauthorized(_ request: Request) -> Response {
         let failure = FileFailure(
-            .permissionDenied, operation: request.method.rawValue, object: "API",
+            .permissionDenied, operation: request.method.rawValue, object: FileFailure.Wording.api,
             cause: request.headers[.authorization] == nil ? "no token was sent" : "the token is not valid here",
             hint: "send the header \"Authorization: Bearer TOKEN\" with a token of this cluster")
         var response = Response.failure(failure, status: 401)

@@ -22,7 +22,8 @@ extension FileFailure {
             }
         // The catalog's text is replicated state and cannot change. Its delete command names no environment, so it could delete
         // another file system of the same name.
-        let hint = error.hint.hasPrefix("choose another name, or delete it with") ? "choose another name" : error.hint
+        let original = FileFailure(code, operation: error.operation, object: error.object, cause: error.cause, hint: error.hint)
+        let hint = original.has(.nameTaken) ? "choose another name" : error.hint
         self.init(code, operation: error.operation, object: error.object, cause: error.cause, hint: hint)
     }
 }

@@ -12,7 +12,7 @@ extension JSON {
         // The limit bounds both the message and the cost of the comparison.
         let name = String(decoding: unknown.name.utf8.prefix(100), as: UTF8.self)
         let nearest = known.min { Self.editDistance(name, $0) < Self.editDistance(name, $1) }
-        var hint = "see /v1/openapi.json"
+        var hint = FileFailure.Wording.seeSchema
         if let nearest { hint = "did you mean \"\(nearest)\"? The known fields are \(known.joined(separator: ", "))" }
         throw FileFailure(.invalid, operation: "decode", object: object, cause: "unknown field \"\(name)\"", hint: hint)
     }

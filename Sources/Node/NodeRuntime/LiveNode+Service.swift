@@ -134,14 +134,14 @@ extension LiveNode: NodeService {
     ) async throws(FileFailure) {
         guard isDiskFull, await loop.read(isNeeded) else { return }
         throw FileFailure(
-            .noSpace, operation: operation, object: object, cause: "the node's disk is full", hint: "free some space; reads still work"
+            .noSpace, operation: operation, object: object, cause: FileFailure.Wording.diskFull, hint: "free some space; reads still work"
         )
     }
 
     /// What began before the disk was full may happen yet: the answer to the wait says what it waited for.
     private func explained(_ failure: FileFailure) -> FileFailure {
         if failure.code == .timedOut,
-            let cause = failure.operation == "read" ? data.store.coldReadFailure?.description : data.exchange.recentRefusal
+            let cause = failure.has(.inRead) ? data.store.coldReadFailure?.description : data.exchange.recentRefusal
         {
             return FileFailure(
                 .timedOut, operation: failure.operation, object: failure.object, cause: "\(failure.cause); \(cause)", hint: failure.hint)

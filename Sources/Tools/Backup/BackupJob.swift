@@ -194,14 +194,14 @@ package struct BackupJob: Sendable {
     private func failure(of source: FilesystemReport, _ error: any Error, _ client: APIClient) async throws -> CommandFailure? {
         try Task.checkCancellation()
         let name = QualifiedName(source)
-        if let failure = error as? CommandFailure, failure.object == "'\(name)'" { return failure }
-        guard let failure = error as? FileFailure, !failure.isAboutToken else { throw error }
+        if let failure = error as? CommandFailure, failure.reason == .filesystemNotSaved { return failure }
+        guard let failure = error as? FileFailure, !failure.has(.tokenRejected) else { throw error }
         guard let current = try? await client.filesystems() else {
             throw CommandFailure(
                 operation, "'\(name)'", failure.cause, hint: "no backup was recorded; run the same command again to resume")
         }
         if selection.names.isEmpty {
-            let isUnfinished = failure.code == .busy && failure.object == "'\(source.label)'"
+            let isUnfinished = failure.has(.beingCloned(label: source.label))
             if isUnfinished || !current.contains(where: { $0.id == source.id }) {
                 Terminal.error("warning: skipped '\(name)': \(isUnfinished ? failure.cause : "it was deleted during the backup")")
                 return nil
@@ -247,7 +247,8 @@ package struct BackupJob: Sendable {
             }
         } catch is ConcurrentChange {
             throw CommandFailure(
-                operation, "'\(saved.name)'", "the cluster returned content that does not match its digest", hint: "see `atoll doctor`")
+                operation, "'\(saved.name)'", "the cluster returned content that does not match its digest", hint: "see `atoll doctor`",
+                reason: .filesystemNotSaved)
         }
         for _ in 0..<Self.liveAttempts {
             do {
@@ -261,7 +262,8 @@ package struct BackupJob: Sendable {
         }
         throw CommandFailure(
             operation, "'\(saved.name)'", "it changed during each of \(Self.liveAttempts) attempts, and was not frozen by a clone",
-            hint: "pause its writers, or \(mayClone ? "use a token that may write to its environment" : "omit --no-clone")")
+            hint: "pause its writers, or \(mayClone ? "use a token that may write to its environment" : "omit --no-clone")",
+            reason: .filesystemNotSaved)
     }
 
     /// Reads the retention and the file quota, which a node of an older version does not report.
@@ -273,7 +275,7 @@ package struct BackupJob: Sendable {
             }
             saved.quotaFiles = try await client.space(of: id, within: .seconds(120)).quota.files
         } catch {
-            guard error.isMissingRoute else { throw error }
+            guard error.has(.missingRoute) else { throw error }
             let lost = saved.kind == .volume && saved.retention.isEmpty ? "retention or file quota" : "file quota"
             Terminal.error("warning: '\(saved.name)' is saved without any \(lost), because its node runs an older version")
         }

@@ -240,7 +240,7 @@ package struct RestoreJob: Sendable {
         do {
             return try await body()
         } catch let failure as FileFailure {
-            let cause = failure.isMissingRoute ? "its node runs an older version" : failure.cause
+            let cause = failure.has(.missingRoute) ? "its node runs an older version" : failure.cause
             let remedy = failure.code == .unavailable ? "; if restored content was lost, delete '\(item.staging)' first" : ""
             throw CommandFailure(operation, "'\(item.name)'", cause, hint: "fix that, then run the same command again to resume" + remedy)
         }
@@ -284,7 +284,7 @@ package struct RestoreJob: Sendable {
         do throws(FileFailure) {
             _ = try await client.prune(volume, .keep(1))
         } catch {
-            guard error.isMissingRoute || error.code == .notSupported else { throw error }
+            guard error.has(.missingRoute) || error.code == .notSupported else { throw error }
             Terminal.error("warning: earlier versions of '\(name)' are incomplete, and a cluster with older nodes cannot prune them")
         }
     }

@@ -48,7 +48,7 @@ struct RestoredLimits: Sendable {
             _ = try await client.configure(filesystem, quota: quota)
             return true
         } catch {
-            guard error.isMissingRoute else { throw error }
+            guard error.has(.missingRoute) else { throw error }
             return false
         }
     }

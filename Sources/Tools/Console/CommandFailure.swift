@@ -15,15 +15,19 @@ package struct CommandFailure: Error, CustomStringConvertible {
     package var code: FileFailure.Code?
     /// Whether the cluster was unreachable, so that a later attempt may succeed.
     package var isTemporary = false
+    /// For callers that handle the failure. It is not printed.
+    package var reason: Reason?
+    package enum Reason: Sendable { case unknownName, filesystemNotSaved }
 
-    package init(_ operation: String, _ object: String, _ cause: String, hint: String = "", exitCode: Int32 = 1, isTemporary: Bool = false)
-    {
+    package init(
+        _ operation: String, _ object: String, _ cause: String, hint: String = "", exitCode: Int32 = 1, isTemporary: Bool = false,
+        reason: Reason? = nil
+    ) {
         self.operation = operation
         self.object = object
         self.cause = cause
         self.hint = hint
-        self.exitCode = exitCode
-        self.isTemporary = isTemporary
+        (self.exitCode, self.isTemporary, self.reason) = (exitCode, isTemporary, reason)
     }
 
     package init(_ failure: FileFailure, _ operation: String? = nil) {
@@ -33,7 +37,7 @@ package struct CommandFailure: Error, CustomStringConvertible {
         self.init(operation ?? failure.operation, object, failure.cause, hint: failure.hint)
         code = failure.code
         isTemporary = failure.code == .unavailable || failure.code == .timedOut
-        speakOfTheCommandLine()
+        speakOfTheCommandLine(failure)
         switch failure.code {
         case .exists, .invalid, .nameTooLong, .outOfRange: exitCode = 2
         // The name is taken, if by another kind.
@@ -46,8 +50,8 @@ package struct CommandFailure: Error, CustomStringConvertible {
     private var takesName: Bool { operation.hasSuffix(" create") || operation.hasSuffix(" clone") }
 
     /// What nodes say is for all front ends: the words of the API, and kinds that the verb names already.
-    private mutating func speakOfTheCommandLine() {
-        if hint == "see /v1/openapi.json" {
+    private mutating func speakOfTheCommandLine(_ failure: FileFailure) {
+        if failure.has(.malformedRequest) {
             object = object.replacing("_", with: " ")
             hint = "see `atoll \(CommandLine.verb) --help`"
         }
@@ -71,7 +75,7 @@ package struct CommandFailure: Error, CustomStringConvertible {
 extension FileFailure {
     /// As of `name`, where the node speaks of its catalog, in which names are kept.
     package func naming(_ name: String) -> FileFailure {
-        guard object == "catalog" else { return self }
+        guard has(.ofCatalog) else { return self }
         return FileFailure(code, operation: operation, object: name, cause: cause, hint: hint)
     }
 }

@@ -99,7 +99,7 @@ package enum StatusRows {
             row.groups = report.groups
             (row.outages, row.content) = (report.outages, report.content)
         } catch {
-            row.state = (error as? FileFailure)?.isAboutToken == true ? refused : "no answer"
+            row.state = (error as? FileFailure)?.has(.tokenRejected) == true ? refused : "no answer"
         }
         await client.shutdown()
         return row

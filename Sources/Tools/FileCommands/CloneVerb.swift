@@ -22,7 +22,7 @@ extension FilesystemVerb {
             let report: FilesystemReport
             do {
                 report = try await connection.client.clone(found.id, version: version, as: new)
-            } catch let failure as FileFailure where failure.object.contains(found.id.description) || failure.object == "catalog" {
+            } catch let failure as FileFailure where failure.has(.within(found.id)) || failure.has(.ofCatalog) {
                 report = try await FailureNames(found, operation).run { throw failure }
             }
             let kept = try await confirmedRetention(retention, of: report, connection)

@@ -73,7 +73,7 @@ extension FilesystemVerb {
                 operation: operation, object: old)
             do {
                 _ = try await connection.client.rename(report.id, to: new)
-            } catch let failure as FileFailure where failure.object == report.id.description || failure.object == "catalog" {
+            } catch let failure as FileFailure where failure.has(.of(report.id)) || failure.has(.ofCatalog) {
                 var told = CommandFailure(failure, operation)
                 told.object = "'\(old)'"
                 throw told

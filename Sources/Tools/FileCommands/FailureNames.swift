@@ -29,7 +29,7 @@ package struct FailureNames: Sendable {
     @discardableResult package func run<Result>(_ path: FilePath? = nil, _ body: () async throws -> Result) async throws -> Result {
         do {
             return try await body()
-        } catch let failure as FileFailure where !failure.isAboutToken {
+        } catch let failure as FileFailure where !failure.has(.tokenRejected) {
             throw named(failure, path)
         }
     }
@@ -52,7 +52,7 @@ package struct FailureNames: Sendable {
             told.object = isInternal(object) ? label : "\(label) \(object)"
         }
         if failure.code == .notFound, told.hint.isEmpty { told.hint = lookHint }
-        if told.hint == "see its history" { told.hint = "`atoll volume history \(name)` lists the versions that are kept" }
+        if failure.has(.versionNotKept) { told.hint = "`atoll volume history \(name)` lists the versions that are kept" }
         return told
     }
 

@@ -71,14 +71,16 @@ package struct FilesystemVerb: Sendable {
             }
             return try await connection.client.filesystem(id)
         } catch let failure as FileFailure where failure.code == .notFound {
-            let isEnvironment = failure.object.hasPrefix("environment ")
+            let isEnvironment = failure.has(.missingEnvironment)
             throw CommandFailure(
                 operation, isEnvironment ? failure.object : "'\(name)'", failure.cause,
-                hint: isEnvironment ? "`atoll environment list` lists the environments" : failure.hint)
+                hint: isEnvironment ? "`atoll environment list` lists the environments" : failure.hint,
+                reason: isEnvironment ? nil : .unknownName)
         } catch let failure as FileFailure where failure.code == .wrongKind {
             // Of what is there already; verbs that make something tell the same of a name that is taken.
             var told = CommandFailure(failure, "\(kind.word) ls")
             told.operation = operation
+            if target.environment == "main" { told.reason = .unknownName }
             throw told
         }
     }

@@ -66,7 +66,7 @@ package struct SpaceListing: Sendable {
     }
 
     private static func note(_ failure: FileFailure) -> String {
-        failure.isMissingRoute ? "its node runs an older version" : failure.cause
+        failure.has(.missingRoute) ? "its node runs an older version" : failure.cause
     }
 
     private func showTable(_ rows: [Row], _ total: FilesystemSpace) {

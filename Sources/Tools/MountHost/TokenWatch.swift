@@ -39,7 +39,7 @@ struct TokenWatch: Sendable {
         let former = SHA256.hash(Array(client.token.utf8))
         let probe = try await check(token, former: former)
         var isRefused = false
-        do throws(FileFailure) { _ = try await probe.status() } catch { isRefused = error.isAboutToken }
+        do throws(FileFailure) { _ = try await probe.status() } catch { isRefused = error.has(.tokenRejected) }
         try await endpoint.replaceToken(former, isRefused: isRefused) { client.replaceToken(by: token) }
     }
 

@@ -124,7 +124,7 @@ package enum AdminTokenRotation {
         let options = APIClientOptions(timeout: .seconds(3), connectTimeout: .seconds(1), retryFor: .zero)
         let client = APIClient(address: address, token: token, options: options)
         var verdict: Verdict? = .accept
-        do throws(FileFailure) { _ = try await client.members() } catch { verdict = error.isAboutToken ? .reject : nil }
+        do throws(FileFailure) { _ = try await client.members() } catch { verdict = error.has(.tokenRejected) ? .reject : nil }
         await client.shutdown()
         return verdict
     }

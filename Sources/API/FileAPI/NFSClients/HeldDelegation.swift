@@ -45,16 +45,3 @@ package struct HeldDelegation: Hashable, Sendable, XDRCodable {
         self.init(inode: try reader.value(), name: try reader.value(), node: try reader.value(), granted: try reader.value())
     }
 }
-
-extension FileFailure {
-    private static let recall = "recall"
-
-    /// A change that waits for a client to give its delegation back. Nothing of it was done.
-    package static func delegated(_ inode: InodeID) -> FileFailure {
-        FileFailure(
-            .busy, operation: recall, object: "\(inode)", cause: "an NFS client that may keep the file has not given it back yet",
-            hint: "try again; a client that does not answer loses it with its lease, a node that is gone some minutes later")
-    }
-
-    package var isRecall: Bool { code == .busy && operation == Self.recall }
-}

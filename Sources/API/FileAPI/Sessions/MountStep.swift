@@ -90,19 +90,3 @@ extension FileOperation {
     /// The operation inside a `MountStep`, or this one.
     package var unwrapped: FileOperation { if case .mount(let step) = self { step.operation ?? self } else { self } }
 }
-
-extension FileFailure {
-    private static let movedCause = "the session has moved to another version"
-
-    /// The session no longer shows the view for which the request was made. Nothing was done.
-    package static func moved(_ operation: FileOperation) -> FileFailure {
-        FileFailure(.stale, operation: operation.name, object: operation.object, cause: movedCause, hint: "look up its name again")
-    }
-
-    package var isMove: Bool { code == .stale && cause == Self.movedCause }
-
-    /// The hint of a read for which every node has replied, and none has an intact copy. Waiting does not help.
-    package static let noIntactCopy = "every copy is missing or corrupt; run `atoll check`, and restore the file from a backup"
-
-    package var lacksIntactCopy: Bool { code == .unavailable && hint == Self.noIntactCopy }
-}

@@ -71,7 +71,7 @@ package struct SessionOptions: Hashable, Sendable {
     /// pays. The server keeps nothing of opens, so that for others it costs nothing.
     package var waitsForCloses = false
     /// Network file systems: a change that waits for an NFS client to give a delegation back goes on until the operation's deadline.
-    /// If not it fails after some 2 s (`FileFailure.isRecall`), and the front end's clients ask again.
+    /// If not it fails after some 2 s (`FileFailure.Reason.recall`), and the front end's clients ask again.
     package var waitsForRecalls = true
     /// Volumes: opening first catches up with the leader. Only the API server turns it off.
     package var catchesUp = true

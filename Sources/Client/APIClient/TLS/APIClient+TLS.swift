@@ -1,4 +1,4 @@
-package import FileAPI
+internal import FileAPI
 internal import Foundation
 internal import NIOCore
 internal import NIOHTTP1
@@ -6,20 +6,13 @@ internal import NIOPosix
 internal import NIOSSL
 internal import Primitives
 
-extension FileFailure {
-    fileprivate static let tlsPrefix = "TLS handshake with "
-
-    /// The handshake failed for a reason that a retry does not fix. The request was not sent, and another node may still serve it.
-    package var isAboutTLS: Bool { code == .unavailable && cause.hasPrefix(Self.tlsPrefix) }
-}
-
 extension APIClient {
     /// Describes an error of sending a request, including why a TLS handshake was refused.
     func describeFailure(of call: Call, _ error: any Error) async -> FileFailure {
         guard let refusal = await handshakeRefusal(error) else { return FileFailure(error, call: call, address: address) }
         return FileFailure(
             .unavailable, operation: call.method.rawValue, object: call.object,
-            cause: "\(FileFailure.tlsPrefix)\(APIAddress.authority(address)) failed: \(refusal.reason)", hint: refusal.hint)
+            cause: "\(FileFailure.Wording.tlsHandshake)\(APIAddress.authority(address)) failed: \(refusal.reason)", hint: refusal.hint)
     }
 
     private func handshakeRefusal(_ error: any Error) async -> (reason: String, hint: String)? {

@@ -97,7 +97,8 @@ extension RegionNodes.Node: SessionNode {
         do throws(FileFailure) { return try await client.openSession(filesystem, options: options, within: within) } catch {
             // The API refuses a deleted or excluded file system before the node's core does, and under its route's name.
             guard [.notFound, .notPermitted].contains(error.code) else { throw error }
-            throw FileFailure(error.code, operation: "open session", object: error.object, cause: error.cause, hint: error.hint)
+            throw FileFailure(
+                error.code, operation: FileFailure.Wording.openSession, object: error.object, cause: error.cause, hint: error.hint)
         }
     }
 

@@ -157,7 +157,7 @@ extension SessionEndpoint.State {
     /// committed, and the node's handle keeps failing after that (RFC 8881 §18.3.4). `used` is nil if renewing the handle has failed.
     mutating func rewrites(after failure: FileFailure, of operation: FileOperation, through used: HandleID?, waits: Bool) -> Bool {
         guard let handle = operation.handle, let file = files[handle], file.isWriting, !file.hasLostWrites, !hasLostLocks(on: file.object),
-            !failure.isLockLoss
+            !failure.has(.lockLost)
         else { return false }
         if let used, file.isSuperseded(used), !failure.isTransient { return true }
         guard operation.storesWrites || !file.unflushed.isEmpty else { return false }

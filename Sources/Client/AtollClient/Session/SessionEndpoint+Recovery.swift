@@ -32,8 +32,8 @@ extension SessionEndpoint {
             }
             return .serves
         } catch {
-            if error.isOfSession { return .hasEnded }
-            if error.isOfOtherToken { return .hasOtherToken }
+            if error.has(.sessionEnded) { return .hasEnded }
+            if error.has(.otherToken) { return .hasOtherToken }
             if [.stale, .notFound, .permissionDenied].contains(error.code) { state.withLock { $0.volume.stopCaching() } }
             return [.unavailable, .timedOut].contains(error.code) ? .isSilent : .serves
         }
@@ -103,7 +103,7 @@ extension SessionEndpoint {
                     return
                 } catch {
                     // The file system has been deleted, or this region may no longer use it.
-                    if [.notFound, .stale, .notPermitted].contains(error.code), error.operation == "open session" {
+                    if [.notFound, .stale, .notPermitted].contains(error.code), error.has(.inOpenSession) {
                         let cause = FileFailure(
                             error.code == .notPermitted ? .notPermitted : .stale, operation: "use", object: "\(filesystem)",
                             cause: error.cause, hint: error.hint)
@@ -129,10 +129,10 @@ extension SessionEndpoint {
 
     /// Whether a node confirms that the file system no longer exists, not even in the trash.
     package func isDeleted() async -> Bool {
-        if let end = state.withLock({ $0.end }), end.code == .stale, end.hint != filesystem.undeleteHint { return true }
+        if let end = state.withLock({ $0.end }), end.code == .stale, !end.has(.inTrash(filesystem)) { return true }
         let node = link.node
         do throws(FileFailure) { await node.close(try await node.open(filesystem, options: options, within: .seconds(5))) } catch {
-            return [.notFound, .stale].contains(error.code) && error.operation == "open session" && error.hint != filesystem.undeleteHint
+            return [.notFound, .stale].contains(error.code) && error.has(.inOpenSession) && !error.has(.inTrash(filesystem))
         }
         return false
     }

@@ -182,11 +182,5 @@ extension Array {
 
 extension FileFailure {
     /// Another attempt, perhaps on another node, may succeed.
-    var isTransient: Bool { [.unavailable, .timedOut, .overloaded].contains(code) || isOfSession || isOfOtherToken }
-
-    /// The node has no such session: it was idle too long, or the node has restarted.
-    package var isOfSession: Bool { code == .badHandle && object.hasPrefix("session ") }
-
-    /// The connection has failed. Such a failure names the HTTP method, whereas a node's names its operation.
-    var isUnanswered: Bool { operation == "POST" }
+    var isTransient: Bool { [.unavailable, .timedOut, .overloaded].contains(code) || has(.sessionEnded) || has(.otherToken) }
 }

@@ -217,7 +217,7 @@ package final class SessionEndpoint: MountableSession {
         async throws(FileFailure) -> FileReply
     {
         do throws(FileFailure) { return try await performOnVolume(operation, payload, inView: view) } catch {
-            guard error.isMove else { throw error }
+            guard error.has(.sessionMoved) else { throw error }
             // The caller's next attempt needs the new view.
             await awaitMove()
             if snapshot.view == view { _ = await isAlive(link) }
@@ -274,7 +274,7 @@ package final class SessionEndpoint: MountableSession {
                 isUncertain = true
                 continue
             } catch { failure = error }
-            if case .close(let handle, _) = operation, failure.code == .badHandle, !failure.isOfSession {
+            if case .close(let handle, _) = operation, failure.code == .badHandle, !failure.has(.sessionEnded) {
                 // It was closed by an answer that was lost.
                 state.withLock { $0.forget(handle) }
                 return Self.reply(.done)
@@ -283,7 +283,7 @@ package final class SessionEndpoint: MountableSession {
             // The node has refused that flush without sending it.
             if failure.code == .overloaded, used != nil, let attempt = attempts.popLast() { state.withLock { $0.sent.end(attempt) } }
             // A copy may be in transit, so the nodes are searched more than once.
-            searches = failure.lacksIntactCopy ? searches + 1 : 0
+            searches = failure.has(.noIntactCopy) ? searches + 1 : 0
             if searches == Self.searchLimit {
                 delegate.log("warning: \(failure)")
                 throw FileFailure(.corrupt, operation: failure.operation, object: failure.object, cause: failure.cause, hint: failure.hint)
@@ -322,7 +322,7 @@ package final class SessionEndpoint: MountableSession {
 
     /// Whether it is worth another try, perhaps by another node.
     func mayGoOn(_ failure: FileFailure, _ operation: FileOperation, _ link: Link, _ isUncertain: inout Bool) async -> Bool {
-        if failure.isOfSession || failure.isOfOtherToken {
+        if failure.has(.sessionEnded) || failure.has(.otherToken) {
             lose(link)
             return true
         }
@@ -335,7 +335,7 @@ package final class SessionEndpoint: MountableSession {
             isUncertain = true
             if state.withLock({ $0.link.generation != link.generation || $0.isRecovering }) { return true }
             // Without the node's own answer, the request may still be applied after its repetition, unless a successor fences it.
-            let needsFence = failure.isUnanswered && !operation.changesNothing && state.withLock { $0.fencesPredecessors }
+            let needsFence = failure.has(.unanswered) && !operation.changesNothing && state.withLock { $0.fencesPredecessors }
             if !needsFence, await isAlive(link) == .serves { return true }
             lose(link)
             return true
@@ -375,8 +375,7 @@ package final class SessionEndpoint: MountableSession {
 
     /// The program sees only ENOSPC or EROFS, so the mount logs the node's explanation, once for each cause.
     func explainRefusal(_ failure: FileFailure) {
-        let isDiskFull = failure.code == .noSpace && failure.cause.split(separator: " ").contains("disk")
-        guard isDiskFull || failure.code == .readOnly && !isReadOnly else { return }
+        guard failure.has(.diskFull) || failure.code == .readOnly && !isReadOnly else { return }
         let isNew = lastExplainedCause.withLock { last in
             defer { last = failure.cause }
             return last != failure.cause

@@ -154,11 +154,9 @@ extension NodeState {
         }
     }
 
-    private static var lacksCopy: String { "it returned no intact copy" }
-
     /// Whether all nodes are up, and each source has replied that it lacks the chunk.
     private func isFinal(_ failure: FetchFailure) -> Bool {
-        guard failure.cause == .noSource || failure.cause == .exhausted, failure.tried.allSatisfy({ $0.reason == Self.lacksCopy })
+        guard failure.cause == .noSource || failure.cause == .exhausted, failure.tried.allSatisfy(\.lacksCopy)
         else { return false }
         let table = regionTable()
         return table.regions.allSatisfy { region in table.nodes(in: region).allSatisfy { table.isAlive($0.id) } }
@@ -179,7 +177,7 @@ extension NodeState {
         let lacking = Set(missing)
         let here = fetcher.fetches.pending(id).filter { !lacking.contains($0) }
         if !here.isEmpty { driveFetches(.arrived(id, here.map { FetchedChunk($0, sentBytes: 0) })) }
-        if !missing.isEmpty { driveFetches(.missing(id, missing, reason: Self.lacksCopy)) }
+        if !missing.isEmpty { driveFetches(.missing(id, missing, reason: "it returned no intact copy")) }
         driveFetches(.ended(id, failure: nil))
     }
 }
@@ -195,7 +193,7 @@ extension OperationCost {
 extension FileFailure {
     init(_ failure: FetchFailure, isFinal: Bool = false) {
         let hint =
-            failure.cause == .busy ? "try again" : isFinal ? Self.noIntactCopy : "restart the nodes that store it, or run `atoll check`"
+            failure.cause == .busy ? "try again" : isFinal ? Wording.noIntactCopy : "restart the nodes that store it, or run `atoll check`"
         self.init(
             failure.cause == .busy ? .overloaded : .unavailable, operation: "read",
             object: failure.chunk.map { "chunk \($0.hex)" } ?? "content", cause: failure.words, hint: hint)

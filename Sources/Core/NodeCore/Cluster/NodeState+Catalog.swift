@@ -189,7 +189,7 @@ extension NodeState {
 
     /// The log has forgotten this node as a client: a new one begins with its next change.
     mutating func renewIfForgotten(_ group: GroupID, _ failure: FileFailure) {
-        if failure.code == .stale, failure.operation == "apply" { proposers.forgetClient(of: group) }
+        if failure.has(.proposerForgotten) { proposers.forgetClient(of: group) }
     }
 
     /// Refused here rather than by every replica: results of this node's earlier changes are missing.

@@ -102,7 +102,7 @@ extension NodeState {
         _ id: GroupID, _ chunks: [ChunkReference], to node: NodeID, _ failure: FileFailure?, lacking: [ChunkID],
         into effects: inout [Effect]
     ) {
-        let isThrottled = failure?.code == .overloaded && failure?.operation == Self.throttled.operation
+        let isThrottled = failure?.has(.repairThrottled) == true
         if isThrottled { rebalancer.requeue(chunks, for: node, of: id) }
         rebalancer.endFillRequest(id, hasFailed: failure != nil && !isThrottled, lacking: lacking)
         advanceFill(id, into: &effects)
@@ -142,17 +142,13 @@ extension NodeState {
                 hint: "it will be copied again"))
     }
 
-    /// Sent after a pause, because the leader repeats the request at once.
-    private static var throttled: FileFailure {
-        FileFailure(.overloaded, operation: "move", object: "chunks", cause: "the repair bandwidth is used up")
-    }
-
     private mutating func awaitRepairBandwidth(for chunks: [ChunkReference], _ progress: inout RequestProgress) throws(Interrupt) {
         if !progress.hasBegun(Step(.wait)) {
             let (bytes, rate) = (chunks.reduce(0) { $0 + UInt64($1.length) }, settings.upkeep.repairBytesPerSecond)
             guard let start = upkeep.repairs.reserve(bytes, bytesPerSecond: rate, now: now, latest: now + .seconds(30)) else {
                 requests.startTimer(Step(.wait, 1), until: now + .seconds(5), &progress)
-                throw progress.hasEnded(Step(.wait, 1)) ? .failure(Self.throttled) : .waiting
+                // The refusal follows a pause, because the leader repeats the request at once.
+                throw progress.hasEnded(Step(.wait, 1)) ? .failure(.throttled) : .waiting
             }
             requests.startTimer(Step(.wait), until: start, &progress)
         }

@@ -134,7 +134,7 @@ package struct FilesMachine: Sendable {
         case .fresh:
             let result = try performOnce(command, adopting: &adopting)
             // It comes again under the same stamp when the delegation that is in its way has ended.
-            if case .failed(let failure) = result, failure.isRecall { return result.xdrBytes }
+            if case .failed(let failure) = result, failure.has(.recall) { return result.xdrBytes }
             let bytes = result.xdrBytes
             clients.record(stamp, result: bytes)
             return bytes
@@ -143,7 +143,8 @@ package struct FilesMachine: Sendable {
         case .expired, .tooFarAhead:
             return FilesResult.failed(
                 FileFailure(
-                    .stale, operation: "apply", object: "log entry \(index)", cause: "the proposer's session of this log has ended",
+                    .stale, operation: FileFailure.Wording.apply, object: "log entry \(index)",
+                    cause: "the proposer's session of this log has ended",
                     hint: "look whether the change was made, then try again")
             ).xdrBytes
         }
@@ -164,7 +165,7 @@ package struct FilesMachine: Sendable {
         case .reclaimLock(let inode, let range, let exclusive, let owner, let former):
             guard !range.isEmpty,
                 locks.takeOver(inode, range, exclusive: exclusive, from: { $0 == owner || former.contains($0) }, to: owner)
-            else { return .failed(FileFailure(.wouldBlock, operation: "lock", object: "\(inode)", cause: FileFailure.lockLoss)) }
+            else { return .failed(FileFailure(.wouldBlock, operation: "lock", object: "\(inode)", cause: FileFailure.Wording.lockLost)) }
             return .done
         case .unlock(let inode, let range, let owner):
             guard locks.release(inode, range, owner: owner) else { return .failed(Self.full("unlock", inode)) }

@@ -49,13 +49,3 @@ struct ReplacedSessions: Sendable, XDRCodable {
         guard members.count == order.count else { throw .badValue(what: "count of replaced sessions", value: UInt64(order.count)) }
     }
 }
-
-extension FileFailure {
-    private static let replacement = "a successor has replaced it"
-
-    static func replaced(_ session: SessionID) -> FileFailure {
-        FileFailure(.badHandle, operation: "change", object: "session \(session.rawValue)", cause: replacement, hint: "open a new one")
-    }
-
-    var isReplacement: Bool { code == .badHandle && cause == Self.replacement }
-}

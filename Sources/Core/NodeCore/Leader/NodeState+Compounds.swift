@@ -236,7 +236,8 @@ extension NodeState {
             // A stage that outlived the leadership would count this write towards a commit of a later term.
             guard groups.with(session.group, { $0.isLeader }) == true else {
                 throw .failure(
-                    FileFailure(.unavailable, operation: "write", object: "group \(session.group)", cause: FileFailure.movedLeadershipCause)
+                    FileFailure(
+                        .unavailable, operation: "write", object: "group \(session.group)", cause: FileFailure.Wording.leadershipMoved)
                 )
             }
             let name = ServerStageKey(group: session.group, node: session.node, stage: key)
@@ -264,7 +265,7 @@ extension NodeState {
                 // Stages ended with the leadership, between this compound's own write and now perhaps.
                 throw .failure(
                     FileFailure(
-                        .unavailable, operation: "commit", object: "group \(session.group)", cause: FileFailure.movedLeadershipCause))
+                        .unavailable, operation: "commit", object: "group \(session.group)", cause: FileFailure.Wording.leadershipMoved))
             }
             let taken = server.stages.take(name)
             guard let stage = taken, stage.writes == writes else {
@@ -273,7 +274,7 @@ extension NodeState {
                 throw .failure(
                     FileFailure(
                         .ioError, operation: "commit", object: "open file \(key.handle.rawValue)",
-                        cause: FileFailure.lostWritesCause, hint: "write the file again"))
+                        cause: FileFailure.Wording.writesLost, hint: "write the file again"))
             }
             _ = try? step(place, &progress) { node, token in
                 node.deferred.append(.storeStage(stage.id, inPlace: inPlace, inlineLimit: inlineLimit, isAcknowledged: inPlace, token))
@@ -339,7 +340,7 @@ extension NodeState {
         var place = Step(.propose, number, attempt: attempt)
         while true {
             do throws(Interrupt) { return try proposeOnce(body, place, session, &progress) } catch {
-                guard case .failure(let failure) = error, failure.isRecall else { throw error }
+                guard case .failure(let failure) = error, failure.has(.recall) else { throw error }
                 place = place.afterRecall
                 if !progress.hasBegun(place) { try awaitDelegations(for: body, of: session.group) }
             }

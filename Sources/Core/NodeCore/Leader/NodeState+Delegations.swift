@@ -50,7 +50,7 @@ extension NodeState {
     /// Who leads now is asked by whoever asked here.
     private func requireLeader(of group: GroupID) throws(Interrupt) {
         guard groups.with(group, { $0.isLeader }) != true else { return }
-        throw .failure(FileFailure(.unavailable, operation: "recall", object: "group \(group)", cause: "leadership has moved"))
+        throw .failure(FileFailure(.unavailable, operation: "recall", object: "group \(group)", cause: FileFailure.Wording.leadershipMoved))
     }
 
     /// Wants a file back for the request that is being run.

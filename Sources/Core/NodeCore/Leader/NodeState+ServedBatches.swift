@@ -112,7 +112,9 @@ extension NodeState {
                 _ = try change(command, number, attempt: attempt, session, &progress)
                 return nil
             } catch {
-                guard case .failure(let failure) = error, failure.code != .unavailable, !failure.isForgottenClient else { throw error }
+                guard case .failure(let failure) = error, failure.code != .unavailable, !failure.has(.proposerForgotten) else {
+                    throw error
+                }
                 if progress.cameFromLog(Step(.propose, number, attempt: attempt)) {
                     guard failure.code == .conflict else { return (failure.code, failure) }
                     let unknown = FileFailure(
@@ -156,9 +158,4 @@ extension RequestProgress {
         if case .applied? = result(of: last) { return true }
         return false
     }
-}
-
-extension FileFailure {
-    /// The log no longer knows the stamp's client, so it cannot say whether the proposal was applied before.
-    fileprivate var isForgottenClient: Bool { code == .stale && operation == "apply" }
 }

@@ -17,7 +17,7 @@ extension NodeState {
         while true {
             let answer = try compoundOnce(place, requests, session, payload: payload, change: change, &progress)
             // The session's own unlock overtook the request. Commits precede an unlock, so a commit is never repeated here.
-            if case .failed(let failure)? = answer.results.last, failure.isLockLoss,
+            if case .failed(let failure)? = answer.results.last, failure.has(.lockLost),
                 progress.hasBegun(place.afterRecall) || progress.remote.committing == nil && hasReleased(progress.remote.fence)
             {
                 place = place.afterRecall
@@ -25,7 +25,7 @@ extension NodeState {
             }
             // Nothing of it was done: an NFS client has to give the file back first. What is being committed can not be given up for that.
             let waits = session.options.waitsForRecalls || progress.remote.committing != nil
-            if case .failed(let failure)? = answer.results.last, failure.isRecall, waits {
+            if case .failed(let failure)? = answer.results.last, failure.has(.recall), waits {
                 progress.remote.beginRecallWait()
             } else {
                 progress.remote.endRecallWait()
@@ -70,7 +70,7 @@ extension NodeState {
         }
         if change, case .failed(let failure)? = results.last {
             renewIfForgotten(session.group, failure)
-            if failure.isReplacement {
+            if failure.has(.sessionReplaced) {
                 // A client that still uses the session must learn that it has ended.
                 var effects: [Effect] = []
                 closeSession(session.id, into: &effects)
@@ -394,7 +394,7 @@ extension NodeState {
 extension FileFailure {
     /// The same failure, told of what the program asked. A recall is known by its name.
     func about(_ operation: FileOperation) -> FileFailure {
-        isRecall
+        has(.recall)
             ? self
             : FileFailure(code, operation: operation.name, object: operation.object, cause: cause, hint: hint)
     }

@@ -35,7 +35,7 @@ extension NodeState {
         guard try nfsSnapshots(nil, session, &progress).contains(where: { $0.version == version }) else {
             throw .failure(
                 FileFailure(
-                    .invalid, operation: "open session", object: filesystem.description,
+                    .invalid, operation: FileFailure.Wording.openSession, object: filesystem.description,
                     cause: "it has no snapshot with version \(version.rawValue)",
                     hint: "see `atoll nfs snapshot list`"))
         }

@@ -21,7 +21,7 @@ extension NodeState {
             return try compound(place.unconditional, requests, session, payload: payload, change: change, &progress)
         }
         if case .done? = results.first { results.removeFirst() }
-        if case .failed(let failure)? = results.last, failure.code == .stale, failure.object == "\(expected.inode)" {
+        if case .failed(let failure)? = results.last, failure.has(.staleInode(expected.inode)) {
             let gone = FileFailure(.conflict, operation: failure.operation, object: failure.object, cause: "it was replaced or removed")
             results[results.count - 1] = .failed(gone)
         } else if case .done? = results.last, case .replace? = requests.last {

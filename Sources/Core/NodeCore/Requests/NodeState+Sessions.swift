@@ -174,7 +174,7 @@ extension NodeState {
         -> SessionID
     {
         func refuse(_ code: FileFailure.Code, _ cause: String, _ hint: String = "") -> FileFailure {
-            FileFailure(code, operation: "open session", object: filesystem.description, cause: cause, hint: hint)
+            FileFailure(code, operation: FileFailure.Wording.openSession, object: filesystem.description, cause: cause, hint: hint)
         }
         guard sessions.count < settings.sessionLimit else {
             throw refuse(.overloaded, "\(settings.sessionLimit) sessions are open", "close some and try again")
@@ -182,7 +182,7 @@ extension NodeState {
         guard let record = catalogRecord(filesystem), record.isActive else {
             throw refuse(.notFound, "no such \(filesystem.kind.noun)", "it may have been deleted; list what exists")
         }
-        guard record.policy.scope.admits(settings.region) else { throw refusalOfRegion(record.group, "open session") }
+        guard record.policy.scope.admits(settings.region) else { throw refusalOfRegion(record.group, FileFailure.Wording.openSession) }
         // Serial numbers in ids with an owner wrap around, and a long-lived session may still have this one.
         while sessions[identifiers.nextSession(owner: options.owner)] != nil { identifiers.advanceSession() }
         let id = identifiers.nextSession(owner: options.owner)
@@ -223,7 +223,7 @@ extension NodeState {
                 guard options.startsAt == nil || wanted <= files.namespace.version else {
                     throw refuse(.unavailable, "version \(wanted) has not reached this node yet", "try again")
                 }
-                throw refuse(.notFound, "version \(wanted) is not kept", "see its history")
+                throw refuse(.notFound, "version \(wanted) is not kept", FileFailure.Wording.seeHistory)
             }
             session.volume = volume
             session.volume?.lastCommit = now

@@ -70,7 +70,7 @@ enum BackgroundWork {
 extension RequestKind {
     var name: String {
         switch self {
-        case .open: "open session"
+        case .open: FileFailure.Wording.openSession
         case .operation(_, _, let operation, _): operation.name
         case .catalog(_, _, let operation): operation
         case .compound: "compound"

@@ -169,7 +169,7 @@ extension VolumeSession {
         throws(FileFailure) -> VolumeSession
     {
         func refuse(_ code: FileFailure.Code, _ cause: String, _ hint: String) -> FileFailure {
-            FileFailure(code, operation: "open session", object: "journal of staged changes", cause: cause, hint: hint)
+            FileFailure(code, operation: FileFailure.Wording.openSession, object: "journal of staged changes", cause: cause, hint: hint)
         }
         var options = options
         var pairs: [SessionNumbers.Pair] = []

@@ -31,7 +31,7 @@ final class NodeResolver: Sendable {
             do throws(FileFailure) {
                 for (old, nodes) in Dictionary(grouping: unresolved, by: \.snapshot) { try await resolve(nodes, from: old, to: present) }
             } catch {
-                guard error.isMove else { throw error }
+                guard error.has(.sessionMoved) else { throw error }
                 try? await Task.sleep(for: .milliseconds(attempt))
             }
         }
@@ -86,7 +86,7 @@ final class NodeResolver: Sendable {
         do throws(FileFailure) {
             value = try await volume.forward(.mount(.compare(nodes.map(\.inode), view: UInt64(old.view)))).outcome.value
         } catch {
-            guard error.isMove else { throw error }
+            guard error.has(.sessionMoved) else { throw error }
             return nil
         }
         guard case .bytes(let bytes) = value, let result = try? ObjectFates(xdr: bytes), result.fates.count == nodes.count else {
@@ -119,7 +119,7 @@ final class NodeResolver: Sendable {
             let stat = FileOperation.stat(path: node.path, followLinks: false)
             return try await volume.perform(stat, payload: nil, object: nil, in: snapshot).outcome.value.attributes()
         } catch {
-            guard !error.isMove, error.code == .stale || error.code == .notFound else { throw error }
+            guard !error.has(.sessionMoved), error.code == .stale || error.code == .notFound else { throw error }
             return nil
         }
     }

@@ -41,7 +41,7 @@ struct LoginRoutes: Sendable {
         let token = try await request.json(knownFields: ["token"]).string("token")
         guard await authenticator.principal(token: token) != nil else {
             let failure = FileFailure(
-                .permissionDenied, operation: "log in", object: "API", cause: "the token is not valid here",
+                .permissionDenied, operation: "log in", object: FileFailure.Wording.api, cause: "the token is not valid here",
                 hint: "enter a token of this cluster")
             return .failure(failure, status: 401)
         }

@@ -156,7 +156,7 @@ struct RequestForwarder: Sendable {
                 let remote = client.sharingConnections(address: address, token: "")
                 if let reply = try await remote.relay(copy, within: within, deadline: deadline) { return (address, reply) }
             } catch {
-                guard error.isAboutTLS else { throw error }
+                guard error.has(.tlsRefused) else { throw error }
                 refusal = error
             }
         }

@@ -44,7 +44,7 @@ extension APIRoutes {
                 cost = try await cost + stored.cost + session.perform(.close(handle: handle, abandon: false)).cost
             } catch {
                 if session.deadline != nil, error.code == .timedOut { await abandon() }
-                guard error.hasLostWritesToNewLeader else { throw error }
+                guard error.has(.writesLost) else { throw error }
                 throw FileFailure(.unavailable, operation: "put", object: path.description, cause: error.cause, hint: "send it again")
             }
             if let modified {

@@ -40,8 +40,8 @@ extension NFSState {
         case .value(let value, let data): return .success((value, data))
         case .failed(let failure):
             // Handles can be made up, without end.
-            if failure.isWithoutSession { seamUsers[user] = nil }
-            if failure.isRecall { try introduce(&run, user.filesystem, 100_000 + step) }
+            if failure.has(.noExport) { seamUsers[user] = nil }
+            if failure.has(.recall) { try introduce(&run, user.filesystem, 100_000 + step) }
             return .failure(failure)
         case .exports: throw .status(.serverfault)
         }

@@ -28,14 +28,6 @@ package enum SeamAnswer: Sendable {
     case failed(FileFailure)
 }
 
-extension FileFailure {
-    private static let opening = "open a session for NFS"
-
-    /// The answer to a call for which there is no such file system or version, and so no session: whoever has a handle of it has a stale one.
-    package var withoutSession: FileFailure { FileFailure(.stale, operation: Self.opening, object: object, cause: cause, hint: hint) }
-    var isWithoutSession: Bool { code == .stale && operation == Self.opening }
-}
-
 /// A file system as it is served: a volume as it is now, as it was at one of its versions, or as the clients of this server change it.
 package struct ExportID: Hashable, Comparable, Sendable {
     package let id: FilesystemID

@@ -15,7 +15,8 @@ final class ThinnedDirectories: Sendable {
 struct KeyEditor {
     private static let attempts = 32
     private static let collision = S3Error(.invalidArgument, "The key is not a valid path: one name cannot be both a file and a directory.")
-    static let behindLink = S3Error(.accessDenied, "The key passes through a symbolic link to a directory. Delete the target's own key.")
+    static let behindLink = S3Error(
+        .accessDenied, "The key passes through a symbolic link to a directory. Delete the target's own key.", reason: .behindLink)
     /// Marks a directory that was created only to hold keys.
     private static let prefixAttribute = Array("user.atoll.s3.prefix".utf8)
 

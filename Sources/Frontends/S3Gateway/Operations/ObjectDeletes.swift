@@ -23,7 +23,7 @@ struct ObjectDeletes {
         var outcomes = await call.writer.apply(changes, to: call.bucket)
         // A key behind a link is gone if the same request has deleted its target's own key.
         let refused = outcomes.indices.filter {
-            if case .failure(let error) = outcomes[$0] { error.message == KeyEditor.behindLink.message } else { false }
+            if case .failure(let error) = outcomes[$0] { error.reason == .behindLink } else { false }
         }
         if !refused.isEmpty, refused.count < changes.count {
             for (index, outcome) in zip(refused, await call.writer.apply(refused.map { changes[$0] }, to: call.bucket)) {

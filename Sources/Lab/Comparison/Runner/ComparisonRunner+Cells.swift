@@ -28,7 +28,7 @@ extension ComparisonRunner {
             }
             let results = await run(cursors, of: workload, kind, place, into: &gathered)
             try Task.checkCancellation()
-            if let failure = results.compactMap(\.gaveUp).first(where: { $0.operation == "mount" }) {
+            if let failure = results.compactMap(\.gaveUp).first(where: { $0.has(.inMount) }) {
                 throw ComparisonError("\(failure.cause); --modelled-client needs no mounts")
             }
             finished += results.compactMap { $0.cursor as? WorkloadCursor }

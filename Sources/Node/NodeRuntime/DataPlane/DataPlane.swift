@@ -225,7 +225,7 @@ extension StorageError {
         switch self {
         case .noSpace:
             FileFailure(
-                .noSpace, operation: operation, object: "node", cause: "the node's disk is full",
+                .noSpace, operation: operation, object: "node", cause: FileFailure.Wording.diskFull,
                 hint: "free some space; reads still work")
         case .backlogFull:
             FileFailure(

@@ -56,7 +56,8 @@ extension LiveNode {
             try? await Task.sleep(for: .milliseconds(min(2 * polls, 100)))
         }
         throw FileFailure(
-            .timedOut, operation: "survey", object: filesystem.description, cause: "the survey is still running", hint: "try again")
+            .timedOut, operation: FileFailure.Wording.survey, object: filesystem.description, cause: "the survey is still running",
+            hint: "try again")
     }
 
     private static func noReplica(of filesystem: FilesystemID) -> FileFailure {

@@ -58,11 +58,9 @@ extension LiveNode: VolumeUsageService {
 
     /// The namespace's own message is part of the replicated state, so it is reworded here.
     private func namingQuota(in failure: FileFailure, session: SessionID) async -> FileFailure {
-        let words = failure.cause.split(separator: " ").suffix(2)
-        guard let limit = words.first.flatMap({ UInt64($0) }), let record = await loop.read({ $0.catalogRecord(ofSession: session) }) else {
+        guard let (limit, isOfFiles) = failure.exceededQuota, let record = await loop.read({ $0.catalogRecord(ofSession: session) }) else {
             return failure
         }
-        let isOfFiles = words.last == "inodes"
         let amount = isOfFiles ? "\(max(limit, 1) - 1) files and directories" : "\(limit) bytes"
         let environment = record.environment == EnvironmentName.main ? "" : " -e \(record.environment)"
         let command = "atoll \(record.kind.word) configure\(environment) \(record.label) --quota-\(isOfFiles ? "files N" : "bytes SIZE")"
@@ -74,7 +72,7 @@ extension LiveNode: VolumeUsageService {
     /// Adds version history to a full-disk error if history is the cause. Only the session's own volume is named: the caller's token
     /// may not allow it to see others.
     private func namingHistory(in failure: FileFailure, session: SessionID) async -> FileFailure {
-        guard failure.code == .noSpace, failure.cause.split(separator: " ").contains("disk") else { return failure }
+        guard failure.has(.diskFull) else { return failure }
         let survey = await historySurvey()
         guard survey.isSignificant else { return failure }
         let own: FilesystemRecord? = await loop.read { $0.catalogRecord(ofSession: session) }

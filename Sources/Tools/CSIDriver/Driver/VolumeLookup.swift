@@ -64,7 +64,7 @@ struct VolumeLookup {
         if let id = attributes.id { return try await client.filesystem(id).id }
         let (kind, name, environment) = (attributes.kind, attributes.name, attributes.environment)
         do throws(FileFailure) { return try await client.filesystem(kind: kind, environment: environment, name: name).id } catch {
-            if error.code == .notFound, error.object.hasPrefix("environment ") {
+            if error.has(.missingEnvironment) {
                 throw RPCError(error, "cannot mount \(attributes.label) in \(error.object)", missing: "correct the attribute 'environment'")
             }
             guard error.code == .notFound, attributes.creates else { throw error }

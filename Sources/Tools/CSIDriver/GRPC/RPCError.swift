@@ -33,7 +33,7 @@ struct RPCError: Error, Codable, Sendable {
     init(_ failure: FileFailure, _ subject: String, missing: String) {
         let (code, hint): (Code, String) =
             switch failure.code {
-            case .permissionDenied where failure.isAboutToken: (.unauthenticated, "correct the key 'token' of the volume's Secret")
+            case .permissionDenied where failure.has(.tokenRejected): (.unauthenticated, "correct the key 'token' of the volume's Secret")
             case .permissionDenied, .notPermitted, .readOnly: (.permissionDenied, "use a token with that right")
             case .notFound: (.notFound, missing)
             case .wrongKind: (.invalidArgument, "correct the attribute 'kind'")

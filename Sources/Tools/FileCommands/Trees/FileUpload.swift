@@ -58,7 +58,7 @@ struct FileUpload: Sendable {
                 let source = file.buffers(progress)
                 bytes = try await files.client.put(files.filesystem, item.remote, source, length: file.length, options: options).bytes
             } catch {
-                guard error.hasLostWritesToNewLeader || file.wasTruncated else { throw error }
+                guard error.has(.writesLost) || file.wasTruncated else { throw error }
                 if attempt >= Self.attempts { if file.wasTruncated { throw file.truncation } else { throw error } }
             }
             if let bytes {

@@ -13,7 +13,7 @@ extension FilesystemVerb {
             let report: FilesystemReport
             do {
                 report = try await find(name, connection)
-            } catch let failure as CommandFailure where failure.object == "'\(name)'" {
+            } catch let failure as CommandFailure where failure.reason == .unknownName {
                 // A name could mean an earlier file system than the caller has in mind, so only an id reaches into the trash.
                 guard permanently, let trashed = await trashed(FilesystemID(name), connection) else {
                     if allowMissing { return Terminal.line("There is no \(kind.noun) '\(name)'.") }

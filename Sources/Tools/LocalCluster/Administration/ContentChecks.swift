@@ -24,5 +24,5 @@ package enum ContentChecks {
 
 extension FileFailure {
     /// Whether a survey failed because some node runs an older version.
-    package var needsUpgradeToSurvey: Bool { isMissingRoute || code == .notSupported }
+    package var needsUpgradeToSurvey: Bool { has(.missingRoute) || code == .notSupported }
 }

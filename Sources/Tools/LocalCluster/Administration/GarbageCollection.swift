@@ -111,7 +111,7 @@ package enum GarbageCollection {
                 report.failure = "the node restarted during the collection"
             }
         } catch {
-            if error.isAboutToken { refusal = error }
+            if error.has(.tokenRejected) { refusal = error }
             report.state = error.code.isRetryable || error.code == .timedOut ? "unreachable" : "failed"
             report.failure = error.code == .notFound ? "the node runs an older version without this command" : error.cause
         }

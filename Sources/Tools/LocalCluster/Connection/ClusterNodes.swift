@@ -195,8 +195,8 @@ package struct ClusterNodes: Sendable {
 
     private static func said<Answer: Sendable>(_ error: any Error) -> Said<Answer> {
         guard let failure = error as? FileFailure else { return .nothing }
-        if failure.isAboutTLS { return .untrusted("\(failure.cause); \(failure.hint)") }
-        return failure.isAboutToken ? .refusal : .nothing
+        if failure.has(.tlsRefused) { return .untrusted("\(failure.cause); \(failure.hint)") }
+        return failure.has(.tokenRejected) ? .refusal : .nothing
     }
 
     /// Nodes that answer, best first: whoever leads the catalog in the newest term, then those that hear its

@@ -12,12 +12,12 @@ package func telling<Result>(
         var told = CommandFailure(failure, operation)
         // A node was asked for its state, and not for a thing of this name.
         if operation.split(separator: " ").last.map(String.init) == failure.object { told.object = remote?.address ?? "" }
-        if failure.isAboutToken {
+        if failure.has(.tokenRejected) {
             told.object = remote?.address ?? directory?.path ?? ""
             told.hint = "give a token of this cluster: ATOLL_TOKEN, ATOLL_TOKEN_FILE or --token-file"
             if remote == nil, let directory { told.hint = "is \(directory.tokenFile) this cluster's token?" }
             if remote?.token.isEmpty == true { told.cause = "no token was given" }
-        } else if remote != nil, failure.hint.contains("`atoll up`") {
+        } else if remote != nil, failure.has(.needsLocalCluster) {
             if told.object == "status" { told.object = remote?.address ?? "" }
             told.hint = "check the address and that the node is running, or name another node with \(remote?.source ?? "--endpoint")"
         }

@@ -86,7 +86,7 @@ struct DeadMount {
             }
         } catch {
             await nodes.shutdown()
-            guard error.code == .notFound, error.operation == "open session" else { throw error }
+            guard error.code == .notFound, error.has(.inOpenSession) else { throw error }
             return Outcome(loss: "its volume has been deleted: uncommitted changes are lost")
         }
         await nodes.shutdown()

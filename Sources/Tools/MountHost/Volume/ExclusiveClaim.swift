@@ -32,7 +32,7 @@ struct ExclusiveClaim: Sendable {
                 _ = try await Self.send(.release(claim: number), about: volume, to: node)
                 return
             } catch {
-                if let open, error.hint == volume.undeleteHint {
+                if let open, error.has(.inTrash(volume)) {
                     let release = FileOperation.resume(.changeWriter(.release(claim: number)))
                     _ = try? await open.node.perform(release, session: open.session, payload: nil, within: Self.bound)
                 }

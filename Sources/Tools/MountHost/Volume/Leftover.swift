@@ -108,10 +108,10 @@ struct Leftover {
             do throws(FileFailure) { return try await node.status(of: session) } catch { failure = error }
             if journal?.hasUnsavedChanges == false || failure.code == .stale { return nil }
             // The mount's own token file has changed, so no retry could reach that session.
-            if failure.isOfOtherToken, journal != nil, record.tokenFile.flatMap({ try? TokenFile.first($0) }) == node.client.token {
+            if failure.has(.otherToken), journal != nil, record.tokenFile.flatMap({ try? TokenFile.first($0) }) == node.client.token {
                 return nil
             }
-            if failure.isOfSession {
+            if failure.has(.sessionEnded) {
                 // Another node behind the same load balancer would report the session as ended.
                 guard let expected = record.node, case let found = try await node.identity().rawValue, found != expected,
                     try await near.isAlive(where: { $0.id.rawValue == expected })

@@ -45,7 +45,7 @@ package struct VersionWatch: Sendable {
                     if index > 0 || report.versions.isEmpty { await nodes.learn(from: candidate.address) }
                     return report
                 } catch {
-                    guard error.code.isRetryable || error.code == .timedOut || error.isOfSession else { throw error }
+                    guard error.code.isRetryable || error.code == .timedOut || error.has(.sessionEnded) else { throw error }
                 }
             }
             if !exchange(&hasWarned, with: true) { Terminal.error("warning: no node of \(nodes.region) responds; retrying") }

@@ -118,7 +118,7 @@ extension SessionEndpoint {
                 do throws(FileFailure) { _ = try await call(probe, nil, link, nil) } catch {
                     guard error.code == .stale else { throw error }
                     do throws(FileFailure) { try await send(.close(handle: file.real, abandon: true), link, until: nil) } catch {
-                        guard error.code == .badHandle, !error.isOfSession else { throw error }
+                        guard error.code == .badHandle, !error.has(.sessionEnded) else { throw error }
                     }
                     stale.append(handle)
                 }

@@ -48,7 +48,7 @@ extension SessionEndpoint {
                 return (session, { [attempt, loss] in self.adopt(attempt, status, after: loss, &$0) })
             } catch {
                 if let replay { await node.close(replay.session) }
-                let isLasting = !error.isTransient && !error.isAboutToken
+                let isLasting = !error.isTransient && !error.has(.tokenRejected)
                 guard isLasting, replay != nil || options.startsAt != nil && error.code == .notFound else { throw error }
                 let cause = "\(error.operation) \(error.object): \(error.cause)"
                 switch loss {
