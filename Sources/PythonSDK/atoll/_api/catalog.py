@@ -75,11 +75,8 @@ def by_name(transport: Transport, kind: Kind | None, name: str, environment: str
 def by_id(transport: Transport, id: str) -> Record:
     try:
         return Record.decode(transport.call(Request("GET", f"/filesystems/{id}", f"find {id}")))
-    except InvalidError as error:
-        # Not every text of the right shape encodes an id.
-        if "it is no id of a file system" in str(error):
-            raise NotFoundError(f"cannot find {id}: no file system has this id") from None
-        raise
+    except errors.InvalidIdError:
+        raise NotFoundError(f"cannot find {id}: no file system has this id") from None
 
 
 def create(transport: Transport, kind: Kind, fields: JSON) -> Record:

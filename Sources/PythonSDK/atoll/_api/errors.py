@@ -72,6 +72,10 @@ class MissingEnvironmentError(exception.NotFoundError):
     """The environment does not exist, so nothing can be found or created in it."""
 
 
+class InvalidIdError(exception.InvalidError):
+    """The text has the shape of a file system's id, but encodes none."""
+
+
 def is_lost(error: Exception) -> bool:
     """Whether the request was sent, and no node reported its result."""
     return isinstance(error, (NoResponseError, exception.TimeoutError))
@@ -90,7 +94,10 @@ def about_path(code: str, path: str, advice: str | None = None) -> exception.Err
 
 
 def from_response(response: httpx.Response, subject: str, path: str | None) -> exception.Error:
-    """`subject` says what was attempted, and `path` is the file that the request was about."""
+    """`subject` says what was attempted, and `path` is the file that the request was about.
+
+    This is the only place that reads the wording of a node's error. Callers decide by the class of the result.
+    """
     address = response.url.netloc.decode()
     try:
         error = response.json()["error"]
@@ -119,6 +126,8 @@ def from_response(response: httpx.Response, subject: str, path: str | None) -> e
     if error.get("operation") == "decode":
         # The target is a field of the request.
         return exception.InvalidError(f"cannot {subject}: invalid {target}: {cause}")
+    if cause == "it is no id of a file system":
+        return InvalidIdError(f"cannot {subject}: {cause}; {hint}")
     if cause.startswith("unknown region "):
         code = "invalid"
     return _BY_CODE.get(code, exception.InvalidError)(f"cannot {subject}: {cause}" + (f"; {hint}" if hint else ""))
