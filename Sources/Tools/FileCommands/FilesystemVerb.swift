@@ -80,7 +80,7 @@ package struct FilesystemVerb: Sendable {
             // Of what is there already; verbs that make something tell the same of a name that is taken.
             var told = CommandFailure(failure, "\(kind.word) ls")
             told.operation = operation
-            if target.environment == "main" { told.reason = .unknownName }
+            if ["main", "default/main"].contains(target.environment) { told.reason = .unknownName }
             throw told
         }
     }
