@@ -4,14 +4,9 @@ extension FileOperation {
     /// What it is about, for errors: a path, an open file, or the session.
     package var object: String {
         switch self {
-        case .stat(let path, _), .list(let path, _, _), .open(let path, _), .makeDirectory(let path, _, _), .remove(let path, _),
-            .symlink(_, let path), .readLink(let path), .setAttributes(let path, _), .getXattr(let path, _), .setXattr(let path, _, _, _),
-            .removeXattr(let path, _), .listXattrs(let path), .makeNode(let path, _, _, _), .zeroRange(let path, _, _, _),
-            .make(let path, _), .seek(let path, _, _), .extents(let path, _, _), .lookup(let path, _), .allocate(let path, _, _, _):
-            path.description
-        case .rename(let from, let to, _), .copy(let from, let to, _), .link(let from, let to), .exchange(let from, let to),
-            .copyRange(let from, let to, _):
-            "\(from) -> \(to)"
+        case .stat, .list, .open, .makeDirectory, .remove, .symlink, .readLink, .setAttributes, .getXattr, .setXattr, .removeXattr,
+            .listXattrs, .makeNode, .zeroRange, .make, .seek, .extents, .lookup, .allocate, .rename, .copy, .link, .exchange, .copyRange:
+            paths.map(\.description).joined(separator: " -> ")
         case .read(let handle, _, _), .write(let handle, _), .sync(let handle), .flush(let handle), .close(let handle, _),
             .lock(let handle, _, _, _), .unlock(let handle, _), .testLock(let handle, _, _):
             "open file \(handle.rawValue)"
@@ -77,14 +72,6 @@ extension FileOperation {
         default: break
         }
         return nil
-    }
-
-    /// These send whole paths to the leader of a network file system.
-    private var takesWholePaths: Bool {
-        switch self {
-        case .copy, .makeDirectory(_, _, parents: true), .open(_, .replace): true
-        default: false
-        }
     }
 
     private var shortObject: String { object.utf8.count > 300 ? String(object.prefix(60)) + "…" : object }

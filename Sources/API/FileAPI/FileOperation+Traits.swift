@@ -31,6 +31,8 @@ extension FileOperation {
     package var changesContent: Bool { row.uses.contains(.edits) }
     /// Whether it moves or records a volume session's version, and so excludes changes while it runs.
     package var changesVersion: Bool { row.uses.contains(.version) }
+    /// Whether it sends whole paths to the leader of a network file system, so that they must begin at the root.
+    var takesWholePaths: Bool { row.uses.contains(.rootPaths) }
     package var locksExclusively: Bool { row.uses.contains(.excludes) }
     /// Whether it gives up something that would block other clients after an undelete.
     package var releasesClaim: Bool { row.uses.contains(.releases) }
@@ -66,6 +68,7 @@ extension FileOperation {
         static let version = Self(rawValue: 64)
         static let excludes = Self(rawValue: 128)
         static let releases = Self(rawValue: 256)
+        static let rootPaths = Self(rawValue: 512)
     }
 
     private struct Allows: OptionSet {
@@ -90,14 +93,16 @@ extension FileOperation {
         case .list: ("list", .query, .both, .none, [], [.view, .retry], .brief)
         case .open(_, .read): ("open", .query, .both, .none, .opens, [.view, .retry], .brief)
         case .open(_, .write): ("open", [.change, .query], .both, .none, .opens, [], .brief)
-        case .open(_, .create), .open(_, .replace): ("open", .change, .both, .none, [.opens, .creates], [], .brief)
+        case .open(_, .create): ("open", .change, .both, .none, [.opens, .creates], [], .brief)
+        case .open(_, .replace): ("open", .change, .both, .none, [.opens, .creates, .rootPaths], [], .brief)
         case .read: ("read", .query, .both, .reply, .handle, [.view, .retry], .brief)
         case .write(_, .max): ("write", .change, .both, .request, [.handle, .stores], [], .brief)
         case .write: ("write", .repeatableChange, .both, .request, [.handle, .stores], .retry, .brief)
         case .sync: ("sync", .idempotent, .both, .none, [.handle, .stores], [.receipt, .retry], .brief)
         case .flush: ("flush", .idempotent, .both, .none, [.handle, .stores], [.receipt, .retry], .brief)
         case .close(_, let abandon): ("close", .idempotent, .both, .none, .handle, abandon ? [] : .receipt, .brief)
-        case .makeDirectory: ("make_directory", .change, .both, .none, .creates, [.batch, .receipt], .brief)
+        case .makeDirectory(_, _, let parents):
+            ("make_directory", .change, .both, .none, parents ? [.creates, .rootPaths] : .creates, [.batch, .receipt], .brief)
         case .remove: ("remove", .change, .both, .none, [], [.batch, .receipt], .brief)
         case .rename: ("rename", .change, .both, .none, [], [.batch, .receipt], .brief)
         case .exchange: ("exchange", .change, .both, .none, [], .receipt, .brief)
@@ -114,7 +119,7 @@ extension FileOperation {
         case .readLink: ("read_link", .query, .both, .none, [], [.view, .retry], .brief)
         case .setAttributes(_, let changes):
             ("set_attributes", .repeatableChange, .both, .none, changes.size == nil ? .content : .edits, [.batch, .receipt], .brief)
-        case .copy: ("copy", .change, .both, .none, .creates, .receipt, .brief)
+        case .copy: ("copy", .change, .both, .none, [.creates, .rootPaths], .receipt, .brief)
         case .copyRange: ("copy_range", .repeatableChange, .both, .none, .edits, .receipt, .brief)
         case .getXattr: ("get_xattr", .query, .both, .none, [], [.view, .retry], .brief)
         case .setXattr(_, _, _, let rule):

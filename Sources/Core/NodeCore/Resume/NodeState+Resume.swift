@@ -240,10 +240,5 @@ extension NodeState {
 
 extension FileOperation {
     /// Whether a resumable session accepts it only from its client's journal.
-    fileprivate var needsSequence: Bool {
-        switch self {
-        case .reload, .flush, .sync: true
-        default: isChange
-        }
-    }
+    fileprivate var needsSequence: Bool { if case .reload = self { true } else { isChange || storesWrites } }
 }
