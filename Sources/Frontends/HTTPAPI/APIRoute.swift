@@ -51,6 +51,8 @@ struct APIRoute: Sendable {
     var takesSchema: String?
     var givesSchema: String?
     var status = 200
+    /// Further statuses whose body is not an error object, for the document.
+    var otherStatuses: [(status: HTTPResponse.Status, gives: Content)] = []
     /// Whether the header `atoll-node` forwards it, although it names no file system or session.
     var followsNodeHeader = false
     let latency = LatencyHistogram()

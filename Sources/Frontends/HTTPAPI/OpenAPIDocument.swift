@@ -85,6 +85,13 @@ struct OpenAPIDocument {
                 writer.field("description", "done")
                 if route.gives != .none { content(route.gives, schema: route.givesSchema, to: &writer) }
             }
+            for (status, gives) in route.otherStatuses {
+                writer.key(String(status.code))
+                writer.object { writer in
+                    writer.field("description", status.reasonPhrase)
+                    if gives != .none { content(gives, schema: route.givesSchema, to: &writer) }
+                }
+            }
             writer.key("default")
             writer.object { writer in
                 writer.field("description", "an error")

@@ -13,7 +13,7 @@ struct MonitoringRoutes: Sendable {
             APIRoute(
                 method: .get, path: "/healthz", name: "getHealth",
                 about: "200 while the node is ready, 503 otherwise. The body is one word.",
-                access: .open, gives: .text
+                access: .open, gives: .text, otherStatuses: [(.serviceUnavailable, .text)]
             ) { _ in
                 let state = await service.status().state
                 var response = Response.text(state + "\n")
@@ -23,7 +23,7 @@ struct MonitoringRoutes: Sendable {
             APIRoute(
                 method: .get, path: "/readyz", name: "getReadiness",
                 about: "200 while the node is ready and reaches a majority of the catalog's voters, 503 otherwise. The body is one line.",
-                access: .open, gives: .text
+                access: .open, gives: .text, otherStatuses: [(.serviceUnavailable, .text)]
             ) { _ in
                 guard case .notReady(let reason) = await readiness.verdict() else { return .text("ready\n") }
                 var response = Response.text("not ready: \(reason)\n")

@@ -36,12 +36,12 @@ extension APIRoutes {
                     .init(name: "cookie", type: "string", about: "directories: the cookie from the previous page"),
                     .init(name: "limit", type: "integer", about: "directories: entries per page, 1 to 10,000"),
                 ],
-                gives: .jsonOrBytes, givesSchema: "Outcome"
+                gives: .jsonOrBytes, givesSchema: "Outcome", otherStatuses: [(.partialContent, .bytes), (.notModified, .none)]
             ) { try await getFile($0) },
             APIRoute(
                 method: .head, path: "/v1/filesystems/{id}/files/{path*}", name: "headFile",
                 about: "The same headers as GET, without the body.",
-                query: Self.sessionParameters, gives: .none
+                query: Self.sessionParameters, gives: .none, otherStatuses: [(.partialContent, .none), (.notModified, .none)]
             ) { try await getFile($0) },
             APIRoute(
                 method: .put, path: "/v1/filesystems/{id}/files/{path*}", name: "putFile",

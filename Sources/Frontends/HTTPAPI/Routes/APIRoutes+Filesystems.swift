@@ -26,7 +26,7 @@ extension APIRoutes {
             APIRoute(
                 method: .post, path: "/v1/filesystems", name: "createFilesystem",
                 about: "Creates a file system, or returns the existing one (mode create_if_missing).", takes: .json,
-                takesSchema: "FilesystemRequest", givesSchema: "Filesystem", status: 201
+                takesSchema: "FilesystemRequest", givesSchema: "Filesystem", status: 201, otherStatuses: [(.ok, .json)]
             ) { try await createFilesystem($0) },
             APIRoute(
                 method: .post, path: "/v1/filesystems/{id}/clones", name: "cloneFilesystem",

@@ -2,7 +2,7 @@
 enum DashboardSchemas {
     static let text = """
         "Login": {"type": "object", "properties": {"token": {"type": "string"}, "admin": {"type": "boolean"},
-            "scopes": {"type": "array", "items": {"type": "object"}}}},
+            "scopes": {"type": "array", "items": {"$ref": "#/components/schemas/Scope"}}}},
         "LoginRequest": {"type": "object", "required": ["token"], "properties": {"token": {"type": "string"}}},
         "LoginLinkRequest": {"type": "object", "properties": {"next": {"type": "string", "description": "the page to open; default /"}}},
         "LoginLink": {"type": "object", "properties": {"path": {"type": "string"}, "expires_in_s": {"type": "integer"}}},
@@ -12,7 +12,7 @@ enum DashboardSchemas {
             "regions": {"type": "array", "items": {"type": "object", "properties": {"name": {"type": "string"},
                 "title": {"type": ["string", "null"]}, "latitude": {"type": ["number", "null"]},
                 "longitude": {"type": ["number", "null"]}}}},
-            "pairs": {"type": "array", "items": {"type": "object"}, "description": "as in /v1/regions"},
+            "pairs": {"type": "array", "items": {"$ref": "#/components/schemas/RegionPair"}},
             "nodes": {"type": "array", "items": {"type": "object", "properties": {"id": {"type": "integer"}, "name": {"type": "string"},
                 "region": {"type": "string"}, "gossip": {"type": "string"}, "reachable": {"type": "boolean"},
                 "state": {"type": ["string", "null"]}, "membership": {"type": "string"}, "version": {"type": ["string", "null"]},
