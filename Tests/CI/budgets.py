@@ -16,7 +16,7 @@ JOBS = {
     "sockets": 30,
     "timed": 40,
     "kills": 40,
-    "test-python": 330,
+    "test-python": 345,
     "test-s3": 280,
     "test-mounts": 440,
     "commands": 360,
