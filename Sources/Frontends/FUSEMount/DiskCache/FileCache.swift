@@ -4,6 +4,7 @@ import Primitives
 import Synchronization
 
 /// Assembles whole files in the disk cache. It reads from the node only the chunks that the cache does not have in any form.
+/// Chunks that have become part of a whole file are removed from the chunk cache.
 final class FileCache: Sendable {
     /// How long a fill waits for another process that is filling the same file and writes nothing.
     private static let stallLimit = Duration.seconds(120)

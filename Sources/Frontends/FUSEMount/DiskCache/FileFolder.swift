@@ -4,9 +4,12 @@ import NIOCore
 import Primitives
 import Synchronization
 
-/// Whole files in the disk cache, named by their `FileManifest.key` (docs/internals/mount.md#passthrough). Every method blocks its thread.
+/// Whole files in the disk cache, named by their `FileManifest.key`. Every method blocks its thread.
 ///
 /// The kernel reads them without verification, so a file gets its name only after it is complete and synced.
+/// - A file is written as `KEY.partial` and verified chunk by chunk. Its writer holds an exclusive `flock`, and other processes wait.
+/// - An unlocked `KEY.partial` is abandoned, and is removed.
+/// - A mount holds a shared `flock` while the kernel uses a file, so eviction spares it.
 final class FileFolder: Sendable {
     static let (partialSuffix, indexSuffix) = (".partial", ".chunks")
     /// The modification time of every complete file. A write to the file changes it. The access time records the last use.

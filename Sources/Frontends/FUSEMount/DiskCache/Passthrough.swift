@@ -5,10 +5,12 @@ import NIOCore
 import Primitives
 import Synchronization
 
-/// Lets the kernel read the cache's whole files by itself, and adds the files that programs read (docs/internals/mount.md#passthrough).
+/// Lets the kernel read the cache's whole files by itself, and adds the files that programs read.
 ///
 /// It serves only read-only mounts of volumes, where a node's content never changes. The kernel fails an open unless it is of the same
 /// mode, and has the same backing file, as the node's other opens. So a node's mode is chosen only while it has none.
+///
+/// A writable mount could not keep a mapping of the backing file coherent: the kernel releases the open file while the mapping lives on.
 final class Passthrough: Sendable {
     /// Each takes a descriptor. Further files are read through the mount.
     private static let backingLimit = 512

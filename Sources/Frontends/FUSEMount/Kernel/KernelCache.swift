@@ -78,6 +78,9 @@ final class KernelCache: Sendable {
     ///
     /// A cached page holds zeros beyond the size that the file had when it was read. The kernel raises its size first and invalidates
     /// its pages afterwards (`fuse_change_attributes` in fs/fuse/inode.c), so a concurrent reader would get those zeros.
+    ///
+    /// The kernel discards an attribute reply that follows an invalidation, so a program that follows the file can read the old end of file
+    /// once more. Opens and locks invalidate in advance, and are not affected.
     func invalidateOutgrownPages(_ number: UInt64) async {
         let (own, earlier) = outgrown.withLock { flights -> (Flight?, Flight?) in
             guard inodes.with({ $0.takeOutgrownPages(number) }) else { return (nil, flights[number]) }

@@ -1,4 +1,5 @@
 /// The requests that the kernel need not send to a read-only mount of a volume. Each saves a round trip to the mount's process.
+/// On a pinned mount, a cached file then costs no request at all. Passthrough and `--refuse-locks` need the opens.
 struct KernelShortcuts: Sendable {
     /// FLUSH would only end `fcntl` locks. Those are all shared here, and end with the open file instead.
     let skipsFlush: Bool

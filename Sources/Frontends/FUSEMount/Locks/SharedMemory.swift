@@ -10,6 +10,8 @@ import Synchronization
 ///
 /// The mount also takes a shared lock on an open database's `*-wal` file. If it loses its locks, its writes to that log then fail, instead of
 /// overwriting the commits of the next host.
+///
+/// The open is refused, not SQLite's locks: SQLite would retry a lock for 10 s and then report a misleading error.
 final class SharedMemory: Sendable {
     private enum Claim {
         /// By the lock of this handle.

@@ -9,6 +9,8 @@ import Synchronization
 /// All programs are one client. They share the mount's session, so that one finds what another has just made; clients of a trace have
 /// sessions of their own, and a replay that is slower than the recording would look for things before they are there. Commits stand where
 /// a mount of a volume has them, whatever kind was recorded.
+///
+/// It records the kernel's requests, so both kinds of file system produce the same trace.
 package final class MountRecorder: Sendable {
     private struct State {
         /// Bytes in the file.

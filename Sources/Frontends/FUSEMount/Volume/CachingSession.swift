@@ -9,6 +9,9 @@ import Synchronization
 /// Lookups and small reads are answered from a `SnapshotCache`. During a `Burst`, changes are applied to that cache, acknowledged, and
 /// sent later from a `ChangeQueue`. Every request that does go to the node first waits for the queue, so the node sees all changes in
 /// order, and its replies include them.
+///
+/// A reload suspends the cache. Files that were opened locally are first opened on the node, so that they keep their content. With a node
+/// that does not report reloads, the cache is off.
 package final class CachingSession: MountableSession {
     /// A file that was opened without the node.
     struct LocalFile {

@@ -6,6 +6,8 @@ import Primitives
 ///
 /// A new file gathers its content here until it is closed, and is then sent whole. If it cannot wait that long, it is sent with what
 /// it has and stays open on the node, so that a background commit still leaves it out.
+///
+/// One batch is in flight at a time. It has an id, so the node applies a resent batch once.
 struct ChangeQueue {
     /// Programs wait beyond this many changes or bytes.
     static let changeLimit = 8_192

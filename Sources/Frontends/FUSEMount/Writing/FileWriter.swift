@@ -8,6 +8,11 @@ import Synchronization
 ///
 /// An acknowledged write reaches the file, or its node fails (`NodeTable.fail`). All writers of a file share one handle, and a file has
 /// one flush at a time. A request that needs the file flushed also waits for a flush in flight, so no late write can overtake it.
+///
+/// `close`, `fsync`, `setattr`, `link`, lock and unlock flush the file first. A late write therefore cannot override a timestamp, and a
+/// lock holder sees its predecessor's writes.
+///
+/// A flush ends a chunk. Flushes that depend on timing, as of a file that stays open, each cost a few chunks of deduplication.
 final class FileWriter: Sendable {
     let budget: SpaceBudget
     private let calls: SessionCalls

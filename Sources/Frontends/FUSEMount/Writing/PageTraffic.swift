@@ -8,6 +8,8 @@ import NIOCore
 ///
 /// The kernel runs one such write per file at a time. A stale page therefore comes from a READ that another thread caused after the
 /// previous write was answered.
+///
+/// A store through a mapping to the same bytes during the write is overwritten.
 struct PageTraffic {
     static let pageSize = UInt64(getpagesize())
     /// More reads than this are merged into one range.

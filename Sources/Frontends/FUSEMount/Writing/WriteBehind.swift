@@ -2,6 +2,7 @@ import NIOCore
 
 /// Acknowledged writes that the node does not have yet. Adjacent writes are merged into one request. Requests in flight never overlap, so
 /// their order does not matter. `FileWriter.drain` waits until none is left.
+/// Gaps between writes are never filled from the cache, because another host may be writing them.
 struct WriteBehind: Sendable {
     /// Bytes of one request, and requests under way.
     static let (gathered, underWayLimit) = (1 << 20, 4)

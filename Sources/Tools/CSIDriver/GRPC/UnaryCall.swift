@@ -6,6 +6,8 @@ import Primitives
 /// Serves one unary gRPC call on an HTTP/2 stream (grpc/doc/PROTOCOL-HTTP2.md), without compression.
 ///
 /// A call runs to its end even if the client gives up. CSI calls are idempotent, and the kubelet's retry finds the result.
+///
+/// It is written directly on SwiftNIO, because the gRPC and protobuf libraries would add over two minutes to a build.
 final class UnaryCall: ChannelInboundHandler {
     typealias InboundIn = HTTP2Frame.FramePayload
     typealias Handler = @Sendable (_ method: String, ProtobufMessage) async throws -> [ProtobufField]

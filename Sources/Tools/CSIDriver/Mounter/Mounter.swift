@@ -17,6 +17,10 @@ struct MounterSettings: Sendable {
 
 /// `atoll csi mounter`: runs the mounts of one machine, and replaces those that die. It is separate from the driver, so that restarting the
 /// driver ends no mount.
+///
+/// A mount process outlives the mounter's container, because it is moved to another cgroup (`ControlGroups`) and both use the machine's
+/// network and process namespaces. It keeps the old container's mount namespace, so a later mounter reaches it only by its record and by
+/// signals.
 package actor Mounter {
     private static let capacity = 4_096
     /// Notices that wait for the driver. The oldest are dropped.

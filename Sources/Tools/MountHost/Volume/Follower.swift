@@ -8,6 +8,8 @@ import FileService
 import Primitives
 
 /// Moves a read-only mount to each new version, or with a tag, once that version is complete in the mount's region.
+///
+/// It reloads to exactly the reported version, which may be older. Each move renews the mount's version hold, which is one log entry.
 struct Follower: Sendable {
     let volume: FilesystemID
     /// As it was when the mount started on its version.

@@ -4,6 +4,7 @@ import Primitives
 
 /// What a volume's session has acknowledged since its last checkpoint, in an order that gives the same state again.
 /// `JournalFile` keeps a copy that outlives the process.
+/// It keeps a bounded amount of content in memory, and spills the rest to a `JournalSpool`, which verifies it by checksum.
 struct SessionJournal: Sendable {
     /// Bytes of content that are kept in memory; the rest goes to the spool.
     static let memoryLimit = 128 << 20
