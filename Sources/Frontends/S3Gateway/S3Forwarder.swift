@@ -15,6 +15,9 @@ import Transport
 
 /// Relays requests for a volume that has no replica here, and small requests for a network file system in another region. The request
 /// is unchanged, so the other node verifies the client's signature.
+///
+/// A request for a network file system goes to a voter, unless it is a copy or has over 1 MiB of content. If the voter declines it, or none
+/// answers a probe, this node runs it over its peer links. A relayed change that does not arrive within 30 s is refused with 503.
 final class S3Forwarder: Sendable {
     /// The bucket of a virtual-hosted request. An older version would misread such a request; it refuses this unsigned header instead.
     static let virtualHostHeader = "x-amz-atoll-virtual-host"

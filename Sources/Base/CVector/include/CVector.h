@@ -1,4 +1,4 @@
-// The two loops that look at every byte of what is stored, with the vector instructions of x86-64 (docs/internals/storage.md#ingest).
+// The two loops that look at every byte of what is stored, with the vector instructions of x86-64.
 // Pure functions. Each asks the processor what it has, and gives the same results without it.
 #pragma once
 #include <stddef.h>

@@ -24,6 +24,7 @@ extension NamespaceState {
     }
 
     /// An idle file system gets no scheduled snapshots. They would only displace those from before a mistake.
+    /// Periods count from 1970.
     package func isSnapshotDue(_ plan: SnapshotPlan, at time: WallTime) -> Bool {
         let newest = tags.all.lazy.filter { $0.name.hasPrefix(FileSnapshot.scheduledPrefix) }.map(\.version).max()
         guard let last = newest.flatMap({ history[$0] }) else { return true }
@@ -73,6 +74,7 @@ extension NamespaceState {
     }
 
     /// The history cannot be empty, and version 0 would mark a clone as unfinished. So an empty tree replaces the last snapshot.
+    /// Every change of the snapshots calls this, so it also drops a clone's initial version.
     private mutating func dropUntaggedVersions(at time: WallTime) {
         let (tagged, latest) = (Set(tags.all.map(\.version)), version)
         var kept = VersionHistory()

@@ -1,4 +1,4 @@
-/// The memory of the last long records, for those to come (docs/internals/storage.md#ingest). A burst of WRITEs takes dozens of MiB
+/// The memory of the last long records, for those to come. A burst of WRITEs takes dozens of MiB
 /// for a moment. Given back to the allocator they go to the system or the cache, and the next burst waits for each of its pages.
 ///
 /// The oldest is taken without asking whether it is still in use: an array that is shared is not written to, but replaced.

@@ -9,8 +9,10 @@ import Storage
 ///
 /// Where a write begins says how it is cut: one at the front of the file, behind its end, or where the
 /// last such write ended belongs to a *stream*, which goes through the content-defined chunker as it
-/// comes. A short one that begins within what the file has is a *patch* and is cut at multiples of 64 KiB
-/// (docs/internals/storage.md#chunking).
+/// comes. A short one that begins within what the file has is a *patch* and is cut at multiples of 64 KiB.
+///
+/// An insertion reaches the file system as a rewrite, and content-defined boundaries find the data that moved. A patch moves nothing, and
+/// fixed boundaries let a later patch replace whole chunks of an earlier one.
 final class Stage {
     /// One contiguous run of bytes from front to back.
     private struct Stream {

@@ -5,6 +5,9 @@ import Storage
 /// Writes within what a file has, of one stage: pieces in memory up to a bound, then chunks. No piece
 /// goes over a multiple of the block, so equal blocks are equal chunks wherever their writes began, and
 /// later writes to a block replace what they cover and leave its neighbours as they are.
+///
+/// Only the bytes written are stored: filling the block would replicate 64 KiB for each 4 KiB page. A file that is only patched therefore
+/// accumulates small extents until it is rewritten.
 struct StagePatches {
     struct Piece {
         var start: UInt64

@@ -6,6 +6,9 @@ import Primitives
 /// An unknown pack is never just deleted. It may be the remainder of a crash, but also the only copy in the region after a lost disk.
 /// It is adopted, and garbage collection decides. Adoption copies the object, so two stores may safely adopt the same one.
 /// Nothing is compared or adopted unless the store owns its prefix (`PrefixClaim`).
+///
+/// A removed node's packs are adopted only if the newest marker, if any, names the directory that the catalog recorded for that node. An
+/// object without a valid footer is left alone and tried again every 30 s; the node logs `adoption is incomplete`.
 package struct BucketInventory: Sendable {
     private let store: ChunkStore
     private let bucket: PackBucket

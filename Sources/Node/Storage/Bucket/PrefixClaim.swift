@@ -11,6 +11,9 @@ import Primitives
 ///   therefore knows the content of every pack in the prefix.
 /// - An object is deleted only after `check`. That takes no claim, because a bucket that is over its quota accepts only deletions.
 /// - A new claim is recorded only when the previous one is in the bucket. A directory whose writes fail cannot overtake its copy.
+///
+/// Of two copies that claim at once, at most one passes. A directory without a claim only checks at start, because the cluster may yet
+/// refuse it.
 final class PrefixClaim: @unchecked Sendable {
     private let path: String
     private let options: BucketOptions

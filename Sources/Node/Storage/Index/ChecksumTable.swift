@@ -5,6 +5,9 @@ import Primitives
 ///
 /// A checksum depends only on the chunk's id, so it cannot become stale. If it is missing or differs, the hash decides. Versions that
 /// do not know the table ignore it. The index's lock must be held.
+///
+/// The CRC detects a faulty disk several times faster than the hash. It does not resist forgery by someone who can write to the data
+/// directory. After an upgrade or a rebuild of the index, a chunk has no checksum until it is scrubbed.
 struct ChecksumTable {
     private let select: SQLiteStatement
     private let insert: SQLiteStatement

@@ -3,6 +3,8 @@ import Glibc
 /// Appends to a file past the system's cache (O_DIRECT, open(2)), which takes whole blocks from aligned memory only. The block in which the
 /// file's content ends is written again with what it had, as the system would write its page again, and the last one is filled up with zeros.
 /// One thread at a time.
+///
+/// Preallocating zeros ahead of the tail is not worthwhile: it gains little and writes every byte twice.
 final class DirectBlocks {
     static let size = 4_096
 

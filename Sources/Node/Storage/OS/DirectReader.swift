@@ -4,6 +4,7 @@ import Synchronization
 
 /// Reads with O_DIRECT, through aligned buffers that it reuses. On a fast disk a scan then costs less than filling the page cache, and
 /// evicts nothing. Popular data and slow disks need the page cache, so this reader declines those.
+/// Files larger than the record of recent reads, about 1 GiB, never become popular. Every new client reads them from a fast disk.
 final class DirectReader: Sendable {
     /// A node has one data disk.
     static let shared = DirectReader()

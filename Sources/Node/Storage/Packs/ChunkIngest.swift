@@ -6,6 +6,8 @@ package import Primitives
 /// The feeding thread finds the cuts; the store's workers take a few chunks at a time, which are hashed and appended faster
 /// together, and look them up and compress them; one sync at the end makes all of it durable. At most `ingestBytes` are in
 /// flight: a feed that is faster than the disk waits. One thread feeds at a time.
+///
+/// Bytes stay in the request buffer that brought them. They are copied only where a chunk spans two buffers or the write is short.
 package final class ChunkIngest: @unchecked Sendable {
     /// Of a long stream the beginning alone stays in the cache: it must not drive out all that others read.
     private static let keptBytes: UInt64 = 32 << 20

@@ -97,6 +97,7 @@ extension ChunkStore {
     }
 
     /// As `known`, for a caller that has the chunk's bytes. A corrupt copy does not count, so that those bytes replace it.
+    /// A copy that is only in the bucket is not read, and nodes that are not sent the bytes do not read theirs.
     func reusable(_ id: ChunkID) throws(StorageError) -> StageTicket? {
         guard let ticket = try known(id) else { return nil }
         // A new chunk is not read back, and a write does not wait for the bucket.
