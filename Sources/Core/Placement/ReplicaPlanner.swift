@@ -35,6 +35,8 @@ package enum PlanError: Error, Hashable, Sendable, CustomStringConvertible {
 /// Within a region nodes are chosen by weighted rendezvous hashing of the group's number, so many
 /// groups spread over all nodes. Dead nodes (advice) get no new replica and keep those they have:
 /// who is gone for good is said by `avoiding`.
+///
+/// A volume's replicas are placed only in its regions, and its voters only in the replicated ones.
 package struct ReplicaPlanner {
     package let group: GroupID
     package let purpose: GroupPurpose

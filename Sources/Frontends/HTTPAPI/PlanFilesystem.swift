@@ -27,6 +27,8 @@ package enum PlanFilesystem {
             let live = try ReplicaPlanner(group: group, purpose: GroupPurpose(kind), policy: policy, table: table).plan(home: home)
             guard kind == .volume, policy.scope.stored.isEmpty else { return live }
             // Without a vote for a region that is down, one of the others could hold the majority, and commit alone.
+            // Durability `all` and `--wait all` need that region in any case. For `bounded`, a region without a replica lags by the
+            // volume's age and size.
             var whole = table
             for region in table.regions where policy.scope.stores(region) && !live.regions.contains(region) {
                 for node in table.nodes(in: region) { whole.setAlive(node.id, true) }

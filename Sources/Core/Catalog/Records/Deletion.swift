@@ -1,6 +1,9 @@
 package import Primitives
 
 /// Who moved a file system to the trash, and how long it stays there.
+///
+/// The proposing node puts its `limits.trash_s` into the command, so that all replicas compute the same expiry. A deleted environment may
+/// be created again for other users, so its new tokens do not reach the old one's trash.
 package struct Deletion: Hashable, Sendable, XDRCodable {
     package let at: WallTime
     package let by: String

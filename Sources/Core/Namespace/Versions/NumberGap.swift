@@ -6,6 +6,10 @@ extension NamespaceState {
 
     /// Skips the numbers that a lost end of the log may have used, so that a client which saw them never finds another file, or another
     /// version, under one. With `sealing`, the tree becomes a version after the gap.
+    ///
+    /// An unfinished clone is not sealed, because a version would make it look complete. The gap follows the source's whole log. If that
+    /// ends in entries which the lost majority had replaced, the rebuild commits them, and they take the version numbers of the lost
+    /// commits.
     package mutating func skipLostNumbers(sealing: Bool, time: WallTime) {
         nextInode += min(1 << 32, (InodeID.stableNumbers.lowerBound - min(nextInode, InodeID.stableNumbers.lowerBound)) / 2)
         lastChange += 1 << 40

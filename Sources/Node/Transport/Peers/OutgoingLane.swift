@@ -20,6 +20,9 @@ internal import Synchronization
 /// is delivered later.
 ///
 /// The queue is under a lock; everything else belongs to `loop`, hence `@unchecked Sendable`.
+///
+/// A chunk that is in flight as a copy when a reader requests it crosses the link twice. Copies get an eighth of a link that a cold read is
+/// saturating.
 final class OutgoingLane: @unchecked Sendable {
     private struct Waiting {
         var messages = CircularBuffer<OutboundMessage>()

@@ -8,6 +8,8 @@ import NodeCore
 import Primitives
 
 /// `atoll node recover`: removes lost nodes, and rebuilds each group that has no majority without them. Running it again resumes it.
+///
+/// Each rebuild is planned from fresh reports, and the command keeps no state. Nodes that were removed earlier always count as lost.
 package struct MajorityRecovery {
     private let operation = SurvivingNodes.operation
     private let names: [String]
