@@ -3,6 +3,10 @@ package import Primitives
 
 /// The opens of NFS clients in one network file system, as long as one of them denies others theirs. Part of the replicated state. Opens
 /// of one node are not held against each other here: their server knows sooner which have ended.
+///
+/// A reservation is immutable: a downgrade adds the smaller one before it releases the larger. Reordered requests can then reserve too
+/// much, but never too little.
+/// A reservation recalls conflicting delegations, and those of a silent client expire as its locks do.
 package struct ShareTable: Hashable, Sendable {
     /// Reservations of one file system.
     package static let capacity = NFSClientLimits.reservations

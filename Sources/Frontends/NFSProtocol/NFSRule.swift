@@ -2,6 +2,9 @@ package import Primitives
 
 /// What the machines of a network may do. The first rule that an address is in counts; one that is in none may do everything.
 /// A last rule without a network changes that default.
+///
+/// Rules are part of each node's configuration, because addresses depend on where they are seen. A host without access gets AUTH_TOOWEAK
+/// for the whole call, so it cannot create state or probe other sessions.
 package struct NFSRule: Hashable, Sendable {
     package enum Access: String, Hashable, Sendable, CaseIterable {
         case readWrite = "read-write"

@@ -8,6 +8,9 @@ import Primitives
 import Synchronization
 
 /// The sessions of the node through which the server's calls go: two for each file system, root's and all others', and one for all who change a volume.
+///
+/// Open files of a volume's newest version are not pinned to a version: a client that got new attributes with old bytes would cache those
+/// bytes indefinitely.
 final class SeamSessions: Sendable {
     /// How old what is seen of a volume may be, on top of the way of its versions to this region.
     private static let followEvery = Duration.seconds(1)

@@ -13,6 +13,12 @@ import Synchronization
 /// A volume as the clients of this server change it: one session of the node for all of them. What they have changed is on the node's disk
 /// before it is answered, so that it is there again after the node, and is published as a version every few seconds
 /// (docs/internals/nfs-server.md#volumes).
+///
+/// If a journal write fails, it is retried every second. A commit is proposed only once the journal on disk has its tree, so a full disk
+/// delays it.
+///
+/// When the plan drops this node, the session refuses changes and commits everything, including open files. That needs no replica, but a
+/// replay does. The journal is then removed. `node remove` waits for that, if the node is up.
 actor WorkingCopy {
     private static let askLimit = Duration.seconds(60)
     private static let changeLimit = Duration.seconds(600)

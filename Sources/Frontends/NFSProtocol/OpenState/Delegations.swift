@@ -2,6 +2,8 @@ import FileAPI
 import Primitives
 
 /// What the server knows of delegations beside their states (docs/internals/nfs-server.md#delegations).
+///
+/// The server never sends CB_GETATTR for a write delegation: its answer would be as slow as a recall, and already stale.
 struct Delegations: Sendable {
     /// A delegation that somebody waits for.
     struct Recall: Sendable {

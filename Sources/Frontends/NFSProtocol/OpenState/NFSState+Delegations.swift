@@ -32,6 +32,10 @@ extension NFSState {
     // MARK: Giving
 
     /// Asks for a delegation where the OPEN may bring one. Its number, where the leader has granted it: the file's attributes are as of then.
+    /// - A read delegation comes with a client's second open, or on request. It is withheld if the file changed in the last 2 s, or is open
+    ///   for writing on this server. A writer on another node triggers a recall with its next change.
+    /// - A write delegation is withheld if another local client has the file open, or anyone else has a lock or delegation.
+    /// - Neither is granted within 30 s of a recall.
     mutating func delegation(for asked: OpenArguments, _ key: ObjectKey, _ client: ClientID, _ run: inout CompoundRun, _ step: Int)
         throws(Stop) -> UInt64?
     {
