@@ -9,6 +9,8 @@ internal import Transport
 ///
 /// One thread, in `epoll`; a timer descriptor wakes it for the next packet, because the timeout of
 /// `epoll` itself counts milliseconds.
+///
+/// If the router dies, commands refuse to run: requests and their token would otherwise follow the default route off the machine.
 package final class PacketRouter {
     private struct Held {
         var slot: Int32

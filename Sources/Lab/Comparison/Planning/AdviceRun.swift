@@ -4,6 +4,7 @@ package import Workloads
 
 /// Where a volume should live for a mix of clients: all layouts of a map are compared by distance and price, the best few are
 /// simulated with all clients at work at once.
+/// It simulates up to 16 clients, assumes that all commit equally often, and ignores compression and deduplication.
 package struct AdviceRun: Sendable {
     let base: SimulatedComparison
     let clients: ClientMix

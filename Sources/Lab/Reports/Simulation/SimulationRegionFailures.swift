@@ -1,5 +1,6 @@
 /// Derives from faults of nodes and links when whole regions had failed. A region has failed while none of its nodes is both
 /// running and connected to a majority of the regions.
+/// Its clients count as inside for the whole run. Faults that target `leader:NAME` do not count as region failures.
 package struct SimulationRegionFailures {
     /// Nodes are numbered from 0.
     package enum Change: Sendable {

@@ -5,6 +5,9 @@ package import Primitives
 /// into the requests that the mount would send to its node: path walks with cached names, readahead, write-behind and lock polling.
 ///
 /// The caller begins an operation, and then calls `next` until it must wait. After each reply or pause it calls `next` again.
+///
+/// Caches never evict. The model omits the prefetching of tree walks, and the limits on readahead after a jump. A volume needs no model:
+/// its mount adds no cross-region request, so its client uses a session directly.
 package struct MountModel: Sendable {
     package struct Request: Sendable {
         package let operation: FileOperation
