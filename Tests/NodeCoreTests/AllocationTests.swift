@@ -105,19 +105,4 @@ import Testing
             #expect(try asker.read(file) == bytes, "round \(round)")
         }
     }
-
-    /// A node with an older program could not read the question. What a volume's session does stays at its node.
-    @Test func anOlderNodeIsNotAsked() throws {
-        let cluster = TestCluster([.init(name: "us", nodes: 3)], roundTrip: { _, _ in 1 }, seed: 5, older: [0, 1])
-        try #require(cluster.settle())
-        cluster.run(for: .seconds(5))
-        let expected: [(FilesystemKind, FileFailure.Code?)] = [(.nfs, .notSupported), (.volume, nil)]
-        for (kind, code) in expected {
-            let client = try Client(cluster, try cluster.create(kind, "\(kind)", region: "us", on: 0), on: 2)
-            let (handle, file) = try client.make("x", [1])
-            try client.ask(.close(handle: handle, abandon: false))
-            #expect(client.refusal(file, 0, 10) == code)
-        }
-        #expect(cluster.faults.isEmpty, "\(cluster.faults)")
-    }
 }

@@ -68,7 +68,8 @@ import Testing
         upkeep.scheduleFirstRound(at: .zero)
         _ = upkeep.beginRoundIfDue(now: .zero)
         upkeep.confirmCatalog(groups: [], now: .zero)
-        upkeep.beginScanning(stale: [], startedAt: .zero, now: .zero)
+        var touches = GroupTouches()
+        upkeep.beginScanning(stale: [], touches: &touches, startedAt: .zero, now: .zero)
         upkeep.markOnly(.list((0..<5_000).map { chunk($0) }[...]))
         var turns = 0
         while !upkeep.isScanned {

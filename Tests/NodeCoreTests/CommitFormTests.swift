@@ -47,7 +47,7 @@ import Testing
 
         /// The sizes of the volume's log entries.
         var log: [Int] {
-            let group = cluster.hosts[0].state.group(of: volume)
+            let group = cluster.hosts[0].state.node.group(of: volume)
             return group.flatMap { cluster.hosts[0].disk.groups[$0] }?.entries.map(\.payload.count) ?? []
         }
 
@@ -107,7 +107,8 @@ import Testing
         #expect(conflicts.sorted() == [0, 1] && setup.log.count == entries + 3)
         let state = cluster.hosts[0].state
         let winner = sessions[conflicts[0] == 1 ? 0 : 1]
-        #expect(try setup.extents(state.namespace(of: setup.volume)?.tree) == setup.extents(state.sessions[winner]?.volume?.staged.tree))
+        #expect(
+            try setup.extents(state.namespace(of: setup.volume)?.tree) == setup.extents(state.volumes.clients[winner]?.volume.staged.tree))
     }
 
     /// An older node keeps the cluster on the earlier rule, which its replica applies.

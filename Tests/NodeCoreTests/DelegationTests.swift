@@ -72,8 +72,8 @@ import Testing
         }
     }
 
-    private func cluster(nodes: Int = 3, older: [Int] = []) throws -> (TestCluster, FilesystemID) {
-        let cluster = TestCluster([.init(name: "us", nodes: nodes)], roundTrip: { _, _ in 1 }, seed: 5, older: older)
+    private func cluster(nodes: Int = 3) throws -> (TestCluster, FilesystemID) {
+        let cluster = TestCluster([.init(name: "us", nodes: nodes)], roundTrip: { _, _ in 1 }, seed: 5)
         try #require(cluster.settle())
         let id = try cluster.create(.nfs, "f", region: "us", on: 0)
         _ = cluster.run(for: .seconds(30)) { cluster.leader(of: id) != nil }
@@ -243,20 +243,6 @@ import Testing
         #expect(throws: FileFailure.self, "nothing says any more that it was held") {
             try reclaim(LockRange(start: 8, length: 1), as: again.number)
         }
-    }
-
-    /// A node with an older program could not read what is asked and done for them.
-    @Test func thereAreNoneForWritingBesideAnOlderNode() throws {
-        let (cluster, id) = try cluster(older: [0, 1])
-        let server = try Server(cluster, id, on: 2)
-        #expect(server.code(.delegate(server.inode, server.name, writes: true)) == .notSupported)
-        #expect(server.code(.delegate(server.inode, server.name, writes: false)) == nil)
-        try server.ask(.giveBack(server.inode, server.name))
-        try server.write("x", as: server.client)
-        var moved = Server.identity(start: 2)
-        moved.former = 1 << 32 | 1
-        try server.ask(.register(moved))
-        #expect(cluster.faults.isEmpty, "\(cluster.faults)")
     }
 
     /// Another leader knows of the delegation, and of what is wanted.

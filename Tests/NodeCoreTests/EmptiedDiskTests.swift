@@ -30,7 +30,7 @@ import Testing
                     ["us", "eu", "ap"].map { .init(name: $0, nodes: 3) }, roundTrip: ClusterTests.roundTrip, seed: seed,
                     grace: .seconds(600), absent: absent)
             }
-            let voters = start(absent: []).hosts[0].state.catalogPlan().voters.map { Int($0.node.rawValue) - 1 }
+            let voters = start(absent: []).hosts[0].state.node.catalogPlan().voters.map { Int($0.node.rawValue) - 1 }
             // The absent founder makes all voters wait alike. The home's voter then leads, and has not heard from `unheard`.
             let others = (0..<9).filter { !voters.contains($0) }
             let (unheard, absent) = (others[0], others[5])

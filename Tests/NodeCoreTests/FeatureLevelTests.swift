@@ -63,15 +63,14 @@ import Testing
         let cluster = TestCluster(regions, roundTrip: ClusterTests.roundTrip, seed: 6, absent: [2], older: [2])
         let hasStarted = cluster.run(for: .seconds(30)) { cluster.catalog.nodes.count == 3 }
         try #require(hasStarted)
-        var options = FilesystemOptions()
-        options.root = RootDirectory(owner: 1_000)
+        let session = try cluster.open(try cluster.create(.volume, "v", region: "us", on: 0), on: 0)
         var refusal: FileFailure?
-        do { _ = try cluster.create(.nfs, "f", region: "us", on: 0, options: options) } catch { refusal = error as? FileFailure }
+        do { _ = try cluster.perform(.prune(.keep(1)), session, on: 0) } catch { refusal = error as? FileFailure }
         #expect(refusal?.code == .notSupported)
 
         _ = try cluster.change(.removeNode(NodeID(3), force: true), on: 0).get()
         #expect(cluster.catalog.featureLevel == FeatureLevel.newest)
-        _ = try cluster.create(.nfs, "f", region: "us", on: 0, options: options)
+        _ = try cluster.perform(.prune(.keep(1)), session, on: 0)
     }
 
     @Test func pruningNamesTheNodesToUpgrade() throws {
@@ -96,8 +95,7 @@ import Testing
     @Test func anUndeclaredLevelIsThatOfTheFirstRelease() {
         let endpoints = [NodeEndpoint(key: "peer", host: "h", port: 1)]
         let released = NodeIntroduction(region: RegionID("us"), name: "n", endpoints: endpoints, weight: 1)
-        let features: [FeatureLevel] = [.rootDirectory, .writeDelegations, .allocation, .shareReservations]
-        for feature in features { #expect(released.featureLevel >= feature) }
+        #expect(released.featureLevel == FeatureLevel(4))
         #expect(released.declaring(.baseline).xdrBytes == released.xdrBytes)
     }
 }

@@ -57,7 +57,7 @@ import Testing
         let one = try cluster.open(first, on: 0)
         let other = try cluster.open(second, on: 0)
         for name in ["a", "b", "c"] { try cluster.put([1], as: name, one, on: 0) }
-        #expect(cluster.hosts[0].state.filesLeft() == 1)
+        #expect(cluster.hosts[0].state.filesLeft == 1)
         _ = try cluster.commit(one, on: 0)
         #expect(cluster.hosts[0].state.fileCount == 3)
         expectRefusal { _ = try cluster.perform(.clone(into: second, version: nil), one, on: 0) }
@@ -65,10 +65,14 @@ import Testing
         let changes = ["x", "y"].map { ChangeBatch.Change(.operation(.makeDirectory(path: path($0), mode: 0o755, parents: false))) }
         expectRefusal { _ = try cluster.perform(.batch(ChangeBatch(id: 1, changes: changes)), other, on: 0) }
         try cluster.put([1], as: "x", other, on: 0)
-        #expect(cluster.hosts[0].state.filesLeft() == 0)
+        #expect(cluster.hosts[0].state.filesLeft == 0)
         cluster.handle(.closeSession(other), on: 0)
-        #expect(cluster.hosts[0].state.filesLeft() == 1)
+        #expect(cluster.hosts[0].state.filesLeft == 1)
     }
 
-    @Test func zeroMeansNoLimit() throws { #expect(try cluster(limit: 0).hosts[0].state.filesLeft() == UInt64.max) }
+    @Test func zeroMeansNoLimit() throws { #expect(try cluster(limit: 0).hosts[0].state.filesLeft == UInt64.max) }
+}
+
+extension NodeState {
+    fileprivate var filesLeft: UInt64 { volumes.filesLeft(node) }
 }

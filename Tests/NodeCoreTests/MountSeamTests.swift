@@ -95,19 +95,6 @@ import Testing
         #expect((root.owner, root.group, root.mode) == (1_000, 100, 0o1770))
     }
 
-    /// A node with an older program could not read such an entry of the catalog, and would lack the file system for good.
-    @Test func anOwnerIsRefusedWhileANodeCanNotReadIt() throws {
-        let cluster = TestCluster(ClusterTests.world, roundTrip: ClusterTests.roundTrip, seed: 12, older: [2])
-        try #require(cluster.settle())
-        cluster.run(for: .seconds(5))
-        var options = FilesystemOptions()
-        options.root = RootDirectory(owner: 1_000)
-        #expect { try cluster.create(.nfs, "f", region: "us", on: 0, options: options) } throws: {
-            ($0 as? FileFailure)?.code == .notSupported && ($0 as? FileFailure)?.cause.contains("node3") == true
-        }
-        _ = try cluster.create(.nfs, "f", region: "us", on: 0)
-    }
-
     @Test(arguments: [FilesystemKind.nfs, .volume]) func objectsByNumber(kind: FilesystemKind) throws {
         let client = try client(try cluster.create(kind, "f", region: "us", on: 0))
         try client.ask(.makeDirectory(path: FilePath("a")!, mode: 0o755, parents: false))
@@ -144,7 +131,7 @@ import Testing
         try client.ask(.write(handle: writer, offset: 0), Array("text".utf8))
         try client.ask(.flush(handle: writer))
         #expect(try client.read(reader) == "text")
-        #expect(client.cluster.hosts[0].state.sessions[client.session]?.volume?.openFiles.isEmpty != true)
+        #expect(client.cluster.hosts[0].state.volumes.clients[client.session]?.volume.openFiles.isEmpty != true)
     }
 
     /// Whoever takes up the session of a client that ended closes its files without knowing them: what was written to them is staged,
@@ -372,7 +359,7 @@ import Testing
         #expect(client.code(.open(path: object(number), mode: .read)) == .stale)
         #expect(client.code(.setAttributes(path: object(number), changes: AttributeChanges(mode: 0o600))) == .stale)
         try client.ask(.close(handle: reader, abandon: false))
-        #expect(cluster.hosts[0].state.sessions[client.session]?.volume?.retired.isEmpty == true)
+        #expect(cluster.hosts[0].state.volumes.clients[client.session]?.volume.retired.isEmpty == true)
         #expect(try client.attributes(FilePath("x")!).inode == now.inode)
     }
 

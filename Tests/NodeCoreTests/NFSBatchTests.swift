@@ -61,7 +61,7 @@ import Testing
         /// The entries that the first leader has applied.
         var entries: UInt64 {
             let state = cluster.hosts[leader].state
-            return state.group(of: id).flatMap { state.groups[$0]?.applied } ?? 0
+            return state.node.group(of: id).flatMap { state.node.groups[$0]?.applied } ?? 0
         }
 
         func begin(_ draft: Draft) -> RequestID {

@@ -102,10 +102,10 @@ import Testing
     /// Beside the leader: what is asked of the node, and what becomes an entry of the log with its sync.
     @Test func entriesOfTheLog() throws {
         let (client, directory) = try client(on: 0)
-        let group = try #require(cluster.hosts[0].state.group(of: filesystem))
+        let group = try #require(cluster.hosts[0].state.node.group(of: filesystem))
         var last: UInt64 = 0
         func entries() -> UInt64 {
-            let applied = cluster.hosts[0].state.groups.with(group) { $0.applied } ?? 0
+            let applied = cluster.hosts[0].state.node.groups.with(group) { $0.applied } ?? 0
             defer { last = applied }
             return applied - last
         }
@@ -179,8 +179,7 @@ import Testing
             #expect(results.status == 13 && results.waits == 1)
         }
         cluster.run(for: .seconds(1))
-        let sessions = cluster.hosts[1].state.sessions
-        let open = sessions.keys.reduce(0) { $0 + (sessions[$1]?.nfs?.handles.count ?? 0) }
+        let open = cluster.hosts[1].state.remoteFiles.clients.values.reduce(0) { $0 + $1.handles.count }
         #expect(open == 0, "what was opened and refused is closed")
     }
 

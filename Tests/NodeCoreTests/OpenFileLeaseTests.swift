@@ -61,6 +61,6 @@ import Testing
         #expect(try read(handle) == old)
         cluster.run(for: .seconds(70))
         #expect { try read(handle) } throws: { ($0 as? FileFailure)?.code == .stale }
-        #expect(cluster.hosts[0].state.server.openFiles.trees.isEmpty)
+        #expect(cluster.hosts[0].state.fileLeader.openFiles.trees.isEmpty)
     }
 }

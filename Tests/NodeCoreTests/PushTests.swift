@@ -1,3 +1,4 @@
+import Placement
 import Primitives
 import Testing
 
@@ -12,7 +13,7 @@ import Testing
         try #require(cluster.settle())
         let volume = try cluster.create(.volume, "v", region: "us", on: 0)
         let session = try cluster.open(volume, on: 0)
-        group = try #require(cluster.hosts[0].state.sessions[session]).group
+        group = try #require(cluster.hosts[0].state.node.sessions[session]).group
         cluster.run(for: .seconds(30))
     }
 
@@ -33,7 +34,7 @@ import Testing
 
     @Test func whatHasGatheredStaysWithinTheSizeOfAPush() throws {
         var effects: [Effect] = []
-        _ = cluster.hosts[0].state.place(chunks(0..<48, length: 1_000_000), of: group, into: &effects)
+        cluster.hosts[0].state.place(chunks(0..<48, length: 1_000_000), of: group, into: &effects)
         let first = try #require(pushes(effects).first)
         cluster.hosts[0].state.acknowledge(first.token, into: &effects)
         #expect(pushes(effects).map(\.chunks.count) == Array(repeating: 4, count: PushOutbox.limit + 1))
@@ -42,7 +43,7 @@ import Testing
     @Test func pushesBeginWhereAReaderEnds() {
         var effects: [Effect] = []
         let file = chunks(0..<48, length: 1 << 20)
-        _ = cluster.hosts[0].state.place(file, of: group, into: &effects)
+        cluster.hosts[0].state.place(file, of: group, into: &effects)
         #expect(pushes(effects).reversed().flatMap(\.chunks) == Array(file.suffix(4 * PushOutbox.limit)))
     }
 
@@ -50,19 +51,19 @@ import Testing
     @Test func aPushIsGivenTimeForThoseBeforeIt() throws {
         var effects: [Effect] = []
         let host = cluster.hosts[0]
-        _ = host.state.place(chunks(0..<32, length: 1 << 20), of: group, into: &effects)
+        host.state.place(chunks(0..<32, length: 1 << 20), of: group, into: &effects)
         for push in pushes(effects) {
-            host.state.now = host.state.now + .seconds(16)
+            host.state.node.now = host.state.node.now + .seconds(16)
             host.state.retryPushes(into: &effects)
             host.state.acknowledge(push.token, into: &effects)
         }
         #expect(pushes(effects).count == 8, "none is sent again")
-        #expect(host.state.pusher.outboxes[NodeID(3)]?.bytesUnderWay == 0)
+        #expect(host.state.mover.pusher.outboxes[NodeID(3)]?.bytesUnderWay == 0)
     }
 
     /// As if the last node had applied a commit of them. Nobody pushes: they come by hand, or are fetched.
     private func name(_ chunks: [ChunkReference]) throws {
-        let targets = cluster.hosts[2].state.targets(of: group)
+        let targets = cluster.hosts[2].state.node.targets(of: group)
         cluster.hosts[2].state.adopt(chunks, of: group, by: try #require(targets))
     }
 
@@ -102,7 +103,22 @@ import Testing
 }
 
 extension NodeState {
+    fileprivate mutating func place(_ chunks: [ChunkReference], of group: GroupID, into effects: inout [Effect]) {
+        _ = mover.place(chunks, of: group, &node)
+        effects += exchange(&node.effects, with: [])
+    }
+
+    fileprivate mutating func retryPushes(into effects: inout [Effect]) {
+        mover.retryPushes(&node)
+        effects += exchange(&node.effects, with: [])
+    }
+
     fileprivate mutating func acknowledge(_ push: WaitToken, into effects: inout [Effect]) {
-        pusher.pushed(push, ok: true, now: now, &requests, into: &effects)
+        mover.pushEnded(push, ok: true, &node)
+        effects += exchange(&node.effects, with: [])
+    }
+
+    fileprivate mutating func adopt(_ chunks: [ChunkReference], of group: GroupID, by targets: ChunkTargets) {
+        maintenance.adopt(chunks, of: group, by: targets, node)
     }
 }

@@ -150,7 +150,7 @@ import Testing
         for node in run.lost { cluster.hosts[node].chunks = [:] }
         cluster.isStarved = { _ in false }
         func progress() -> VolumeProgress? {
-            cluster.hosts[survivor].state.groups[cluster.catalog.filesystems[run.volume]!.group]?.progress
+            cluster.hosts[survivor].state.node.groups[cluster.catalog.filesystems[run.volume]!.group]?.progress
         }
         try #require(progress()?.complete == VersionID(0) && progress()?.applied == VersionID(1))
         try run.recover()

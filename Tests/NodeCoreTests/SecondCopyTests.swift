@@ -51,7 +51,7 @@ import Testing
         try write(cluster, session)
         _ = try cluster.commit(session, on: 0)
         var options = FilesystemOptions()
-        options.origin = try #require(cluster.hosts[0].state.sessions[session]).filesystem
+        options.origin = try #require(cluster.hosts[0].state.node.sessions[session]).filesystem
         let clone = try cluster.create(.volume, "clone", region: "us", on: 0, options: options)
         cluster.run(for: .seconds(10))
         let leaders = [cluster.leader(of: options.origin), cluster.leader(of: clone)]

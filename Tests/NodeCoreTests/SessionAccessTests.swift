@@ -63,9 +63,9 @@ import Testing
     @Test func aWrappedSerialNumberSkipsOpenSessions() throws {
         var options = SessionOptions()
         options.owner = SessionOwner(token: 1)
-        let identifiers = cluster.hosts[1].state.identifiers
+        let identifiers = cluster.hosts[1].state.node.identifiers
         let first = try cluster.open(share, on: 1, options: options)
-        cluster.hosts[1].state.identifiers = identifiers
+        cluster.hosts[1].state.node.identifiers = identifiers
         let second = try cluster.open(share, on: 1, options: options)
         #expect(first != second)
     }

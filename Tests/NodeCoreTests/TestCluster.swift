@@ -102,7 +102,7 @@ final class TestCluster {
     private let cluster: ClusterConfig
     /// Of every node; nil for the default.
     private let grace: Duration?
-    /// Nodes with a program that speaks version 2 of the wire and supports feature level 2.
+    /// Nodes with a program that speaks version 2 of the wire and supports feature level 4.
     let older: [Int]
     /// Changes every node's settings.
     private let adjust: (inout NodeSettings) -> Void
@@ -159,7 +159,7 @@ final class TestCluster {
                     NodeEndpoint(key: "gossip", host: "host\(index + 1)", port: 1),
                     NodeEndpoint(key: "peer", host: "host\(index + 1)", port: 2),
                 ], weight: 100
-            ).declaring(older.contains(index) ? FeatureLevel(2) : FeatureLevel.newest)
+            ).declaring(older.contains(index) ? FeatureLevel.baseline : FeatureLevel.newest)
         }
         cluster = ClusterConfig(clusterHigh: 1, clusterLow: seed, name: "test", founders: founders)
         for (index, region) in names.enumerated() {
@@ -183,7 +183,7 @@ final class TestCluster {
                 NodeEndpoint(key: "gossip", host: "host\(index + 1)", port: 1),
                 NodeEndpoint(key: "peer", host: "host\(index + 1)", port: 2),
             ], weight: weight, store: store, beginsRegion: beginsRegion
-        ).declaring(older.contains(index) ? FeatureLevel(2) : FeatureLevel.newest)
+        ).declaring(older.contains(index) ? FeatureLevel.baseline : FeatureLevel.newest)
     }
 
     private func state(
@@ -313,6 +313,7 @@ final class TestCluster {
     func handle(_ event: Event, on node: Int) {
         var effects: [Effect] = []
         hosts[node].state.handle(event, now: now, into: &effects)
+        hosts[node].state.checkInvariants()
         observeEffects(effects)
         if Self.hashLog != nil { effectHash.add(effects, of: node) }
         interpret(effects, on: node)

@@ -92,7 +92,7 @@ import Testing
     private func leads(_ id: FilesystemID, _ cluster: TestCluster) -> Int? {
         cluster.hosts.indices.first { index in
             let state = cluster.hosts[index].state
-            return state.group(of: id).map { state.groups[$0]?.isLeader == true } ?? false
+            return state.node.group(of: id).map { state.node.groups[$0]?.isLeader == true } ?? false
         }
     }
 

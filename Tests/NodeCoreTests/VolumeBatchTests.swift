@@ -84,7 +84,7 @@ import Testing
         #expect(try chunks("d/0").count == 1)
         #expect(try chunks("d/0") == chunks("d/3"))
         #expect(try chunks("d/1").isEmpty)
-        #expect(cluster.hosts[0].state.sessions[session]?.volume?.placements.count == 1)
+        #expect(cluster.hosts[0].state.volumes.clients[session]?.volume.placements.count == 1)
         var options = SessionOptions()
         options.version = try cluster.commit(session, on: 0).version
         try send(2, [put("d/0", 1)], [9])

@@ -52,7 +52,7 @@ import Testing
             cluster.run(for: .milliseconds(Int64(ClusterTests.roundTrip("us", "ap"))))
         }
         #expect(!waits.isEmpty && waits.allSatisfy { $0 < 8 }, "\(waits)")
-        #expect(cluster.hosts[2].state.fetcher.readaheads == 0)
+        #expect(cluster.hosts[2].state.mover.fetcher.readaheads == 0)
     }
 
     /// A push that takes a slow link long is waited for while it moves: what is fetched beside it would cross the link twice.

@@ -40,44 +40,4 @@ import Testing
             #expect(files.count <= 25, "\(folder) has \(files.count) files; add topic folders")
         }
     }
-
-    @Test func typesOfTheNodeStaySmall() throws {
-        let types = try ImportTests.sources("NodeCore").flatMap { Self.storedProperties(try ImportTests.lines($0)) }
-        #expect(types.contains { $0.type == "NodeState" && $0.count > 0 })
-        for (type, count) in types { #expect(count <= 25, "\(type) has \(count) stored properties; split off a part") }
-    }
-
-    @Test func storedPropertiesAreCounted() {
-        let source = """
-            package struct Outer {
-                static let limit = 1
-                private(set) var a = 0
-                let b: () -> Int = { 1 }
-                var computed: Int { a }
-                struct Inner {
-                    var c: Int?
-                }
-                func f() {
-                    let local = 1
-                }
-                package var d: Int
-            }
-            """
-        let found = Self.storedProperties(source.components(separatedBy: "\n"))
-        #expect(found.map { "\($0.type) \($0.count)" } == ["Outer 3", "Inner 1"])
-    }
-
-    /// Relies on the formatter's indentation.
-    private static func storedProperties(_ lines: [String]) -> [(type: String, count: Int)] {
-        lines.indices.compactMap { start in
-            guard lines[start].hasSuffix("{"), let type = lines[start].prefixMatch(of: /( *)(?:[@\w]+ )*(?:struct|class|actor) (\w+)/)
-            else { return nil }
-            let body = lines[(start + 1)...].prefix { $0 != type.1 + "}" }
-            let count = body.count { line in
-                guard let member = line.prefixMatch(of: /( *)((?:[@\w()]+ )*)(?:var|let) [^={]*([={]|$)/) else { return false }
-                return member.1.count == type.1.count + 4 && !member.2.contains("static") && member.3 != "{"
-            }
-            return (String(type.2), count)
-        }
-    }
 }

@@ -1,4 +1,3 @@
-import FileAPI
 package import Namespace
 package import Primitives
 
@@ -31,39 +30,6 @@ package struct JobResult: Sendable, CustomStringConvertible {
 extension Effect {
     static func job(_ token: WaitToken, _ body: @escaping @Sendable () -> JobResult.Value) -> Effect {
         .compute(Job(run: { JobResult(token: token, value: body()) }))
-    }
-}
-
-extension NodeState {
-    /// Returns the value of `body`: at once if the work is small, else as a step that a job ends. Only the first run of a request
-    /// decides that, and only its `body` is called.
-    mutating func compute<Value: Sendable>(
-        _ place: Step, isLarge: Bool, _ progress: inout RequestProgress, _ body: @escaping @Sendable () -> Value
-    ) throws(Interrupt) -> Value {
-        guard isLarge || progress.hasBegun(place) else { return body() }
-        progress.commit.hasJobs = true
-        let ended = try step(place, &progress) { node, token in node.deferred.append(.job(token) { .step(body()) }) }
-        guard case .computed(let result) = ended, let value = result as? Value else { preconditionFailure("a job ended as \(ended)") }
-        return value
-    }
-
-    mutating func jobEnded(_ result: JobResult, into effects: inout [Effect]) {
-        switch result.value {
-        case .step(let value): if !resolve(result.token, .computed(value)) { discard(value) }
-        case .applied(let group, let applied): finishApplying(applied, to: group, token: result.token, into: &effects)
-        case .inspected(let error): finishInspection(result.token, error, into: &effects)
-        }
-    }
-
-    /// Frees a large value off the loop. No event follows.
-    mutating func discard(_ value: some Sendable) {
-        deferred.append(.compute(Job(run: { withExtendedLifetime(value) { nil } })))
-    }
-
-    func isLarge(_ tree: NamespaceTree) -> Bool { tree.records.count >= settings.largeChangeRecords }
-
-    func isLargeChange(from old: NamespaceTree, to new: NamespaceTree) -> Bool {
-        new.differs(from: old, inAtLeast: settings.largeChangeRecords)
     }
 }
 

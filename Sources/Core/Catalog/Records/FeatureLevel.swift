@@ -10,14 +10,6 @@ package struct FeatureLevel: Hashable, Comparable, Sendable, CustomStringConvert
     package let rawValue: UInt16
     package init(_ rawValue: UInt16) { self.rawValue = rawValue }
 
-    /// An owner and mode for the root directory of a new file system.
-    package static let rootDirectory = FeatureLevel(3)
-    /// NFS write delegations, and changes made on behalf of an NFS client.
-    package static let writeDelegations = FeatureLevel(3)
-    /// `fallocate` on network file systems.
-    package static let allocation = FeatureLevel(3)
-    /// NFS share reservations, and delegations for NFS 4.0 clients.
-    package static let shareReservations = FeatureLevel(4)
     /// Dropping versions without a commit: `volume prune`, and the age limit of an idle volume.
     package static let versionPruning = FeatureLevel(5)
     /// Volume commits that log only the changed extents, and keep the session's inode numbers and change times.

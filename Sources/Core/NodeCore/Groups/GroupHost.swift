@@ -16,8 +16,7 @@ struct GroupHost {
     /// The catalog has been current here at some time since the start.
     private(set) var catalogWasKnown = false
     private(set) var isHandingOver = false
-    /// `NodeState.fileCount` at the last housekeeping; nil before the first, and without a file limit.
-    var recentFileCount: UInt64?
+
     /// The large entries and proposals that jobs are working on.
     var applying = OrderedTable<GroupID, PendingEntry>()
     var inspections = OrderedTable<WaitToken, PendingInspection>()

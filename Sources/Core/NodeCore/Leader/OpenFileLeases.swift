@@ -1,5 +1,3 @@
-import FileAPI
-import FileServer
 import Namespace
 import Primitives
 
@@ -58,28 +56,5 @@ struct OpenFileLeases {
             }
             if isEmpty == true { _ = byGroup.remove(group) }
         }
-    }
-}
-
-extension NodeState {
-    /// Renews the lease of the file that a request has opened, created or read.
-    mutating func noteUse(_ request: FileRequest, _ result: FileResult, in group: GroupID) {
-        switch (request, result) {
-        case (.open, .attributes(let file)), (.openName, .attributes(let file)), (.make, .attributes(let file)),
-            (.create, .attributes(let file)), (.commit, .attributes(let file)):
-            if file.type == .file { server.openFiles.renew(file.inode, in: group, now: now) }
-        case (.read(let inode, _, _), .data): server.openFiles.renew(inode, in: group, now: now)
-        default: break
-        }
-    }
-
-    /// As `served`, for the content of a file that may have been removed while open.
-    func served<Result>(
-        contentOf inode: InodeID, _ session: ServedSession, _ body: (NamespaceTree) throws(FileFailure) -> Result
-    ) throws(Interrupt) -> Result {
-        guard session.snapshot == nil, let copy = server.openFiles.removed(inode, in: session.group) else {
-            return try served(session, body)
-        }
-        do { return try body(copy) } catch { throw .failure(error) }
     }
 }

@@ -24,6 +24,8 @@ struct ServedSession {
     let conditions: [NameCondition]?
     /// The snapshot that the compound reads; nil for the live tree.
     let snapshot: VersionID?
+    /// The files and directories that this node still has memory for.
+    let filesLeft: UInt64
 
     var logged: LoggedSession { LoggedSession(node: node, session: id) }
 }

@@ -23,6 +23,8 @@ struct ServerStages {
 
     private var stages = OrderedTable<ServerStageKey, ServerStage>()
 
+    var groups: [GroupID] { stages.keys.map(\.group) }
+
     /// Counts a write, and returns its stage. Returns nil if a new stage is needed and the table is full.
     mutating func noteWrite(_ key: ServerStageKey, now: Instant, _ identifiers: inout IdentifierSource) -> StageID? {
         if !stages.contains(key) {

@@ -37,8 +37,6 @@ struct RemoteFileScratch {
 
     init(client: UInt64? = nil) { self.client = client }
 
-    mutating func forgetClient() { client = nil }
-
     mutating func beginCheck(_ change: CheckedChange) { checked = change }
     mutating func endCheck(_ attributes: [FileAttributes]) { queriedAttributes = attributes }
 

@@ -16,55 +16,63 @@ enum RequestKind {
     case clone(from: NodeID, CallID, CloneOrder)
 }
 
+/// A request that the node makes of itself, or serves for a peer.
 enum BackgroundWork {
-    /// One window of a network file system's write-behind.
-    case flush(SessionID, HandleID, offset: UInt64, overwrites: Bool, Payload)
-    /// Commits an open file of a network file system for an operation that must come after its writes.
-    case commitFile(SessionID, HandleID)
-    case endSession(SessionID, FilesystemID, GroupID)
-    /// Chunks that placement wants here and that were found missing.
-    case repairChunks(GroupID, [ChunkReference])
-    /// Asks the leaders how far their logs are, before names are marked.
-    case confirmNames
-    /// The locks of a client session that is gone.
-    case expireSession(GroupID, NodeID, SessionID)
-    /// Files that were held open in a time that is over.
-    case endHolds(GroupID, holder: UInt64)
-    /// Drops a volume's versions that exceed its age limit.
-    case expireVersions(GroupID)
-    /// Chunks of a version that this node should have and that may still be on their way.
+    case remoteFiles(RemoteFileTask)
+    case volumes(VolumeTask)
+    case maintenance(MaintenanceTask)
+    case admission(AdmissionTask)
+    /// An idempotent command, whose result nobody needs.
+    indirect case propose(GroupID, FilesCommand.Body, onlyAsLeader: Bool)
+    case changeCatalog(CatalogAction)
+    /// Brings this node's catalog up to date (`CatalogChecks`).
+    case checkCatalog
+    /// Brings all replicas here up to date, before their chunks are marked.
+    case confirmReplicas
+    /// Waits for the chunks of a version that belong on this node.
     case awaitChunks(GroupID, VersionID, [ChunkReference])
-    /// What a session has staged, committed for it (`SessionOptions.commitEvery`).
-    case commitSession(SessionID)
-    case commitForSilentClient(SessionID)
-    /// Renews or releases the hold of a resumable session.
-    case hold(SessionID, GroupID, HoldRequest, HoldAction)
-    /// Parts of a commit that will not be published.
-    case dropUploads(GroupID, SessionID)
-    /// The first leader of the catalog gives the cluster its identity.
-    case bootstrap
-    /// A node that asks to join.
-    case admit(SyncToken, envelope: [UInt8])
-    /// This node tells the catalog who it is; a group's leader, that the group is as planned.
-    case tellCatalog(CatalogAction)
-    /// A group's leader has another node (or itself) bring chunks to where placement wants them.
+    /// The leader of a group has a node, possibly itself, fetch its share of chunks.
     case bring(GroupID, NodeID, [ChunkReference])
-    /// This node fetches those of these chunks that it has not, for a group's leader.
+    /// These two serve a peer's call.
     case brought(from: NodeID, CallID, GroupID, [ChunkReference])
-    /// Serves a peer's call.
     case content(from: NodeID, CallID, GroupID, ContentRequest)
     /// A push in which the target fetches the chunks itself.
     case relay(ChunkRelay)
+    /// Counts the copies of a portion of a survey.
+    case survey(GroupID, number: UInt64, [ChunkReference])
+    case readAhead(GroupID, [ChunkReference])
+}
+
+enum RemoteFileTask {
+    /// One write of the write-behind window.
+    case flush(SessionID, HandleID, offset: UInt64, overwrites: Bool, Payload)
+    /// Commits an open file for an operation that must come after its writes.
+    case commitFile(SessionID, HandleID)
+    case endSession(SessionID, FilesystemID, GroupID)
+}
+
+enum VolumeTask {
+    /// See `SessionOptions.commitEvery`.
+    case commit(SessionID)
+    case commitForSilentClient(SessionID)
+    /// Renews or releases the hold of a resumable session.
+    case hold(SessionID, GroupID, HoldRequest, HoldAction)
+}
+
+enum MaintenanceTask {
+    /// Fetches chunks that belong here and are missing.
+    case repair(GroupID, [ChunkReference])
     /// Checks whether this node may delete its copies of chunks that belong elsewhere.
     case checkSurplus(SurplusCheck)
     /// Fetches a page of the references of a volume without a replica here.
     case listReferences(RemoteScan)
-    /// Counts the copies of a portion of a survey.
-    case survey(GroupID, number: UInt64, [ChunkReference])
-    /// Brings this node's catalog up to date (`CatalogChecks`).
-    case checkCatalog
-    /// Chunks that a reader of a volume will want next.
-    case readAhead(GroupID, [ChunkReference])
+}
+
+enum AdmissionTask {
+    /// The first leader of the catalog gives the cluster its identity.
+    case bootstrap
+    /// Registers a node that wants to join.
+    case admit(SyncToken, envelope: [UInt8])
 }
 
 extension RequestKind {

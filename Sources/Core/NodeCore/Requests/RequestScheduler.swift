@@ -62,8 +62,6 @@ struct RequestScheduler {
     private(set) var current: (key: Key, deadline: Instant, isTimed: Bool) = (0, .zero, false)
     /// Keys in order of arrival. Those of finished requests remain until the next sweep.
     private(set) var order: [Key] = []
-    /// The stores of volume sessions, by the token that ends them. For looking up only.
-    var stores: [WaitToken: StoreInFlight] = [:]
 
     private let region: RegionID
     private var records: [Key: RequestRecord] = [:]
@@ -227,5 +225,12 @@ struct RequestScheduler {
         let due = pauses.filter { $0.until <= now }
         pauses.removeAll { $0.until <= now }
         for pause in due { resolve(pause.token, .done, now: now) }
+    }
+
+    /// Call between events.
+    func checkInvariants() {
+        precondition(records.count <= Self.capacity + 1 && deferredResults.isEmpty && currentRead == nil)
+        precondition(order.count { records[$0] != nil } == records.count, "the sweep would miss a request")
+        precondition(isSweepArmed || records.count == runnable.count, "no timer enforces the deadlines")
     }
 }

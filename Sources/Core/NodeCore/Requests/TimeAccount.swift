@@ -1,5 +1,4 @@
 import FileAPI
-import Placement
 import Primitives
 
 /// Where the time of one request went, for those who want to be told: see `TimePart`. Other requests have none.
@@ -54,47 +53,4 @@ struct EndedWait {
     let rest: TimePart.Cause
     let region: RegionID
     var count: UInt32 = 0
-}
-
-extension NodeState {
-    /// Whether the client behind a request wants to be told where its time went.
-    func isTold(_ kind: RequestKind) -> Bool {
-        switch kind {
-        case .operation(_, let session, _, _), .background(.flush(let session, _, offset: _, overwrites: _, _)):
-            sessions.with(session) { $0.options.tellsWaits } ?? false
-        default: false
-        }
-    }
-
-    /// A call was answered. `told` is what the node that answered says of its time; nil where it says nothing.
-    func endedWait(_ call: OutgoingCall, told: [TimePart]?, by node: NodeID) -> EndedWait {
-        let region = region(of: node) ?? settings.region
-        switch call.body {
-        case .awaitApplied: return EndedWait(rest: .replica, region: region)
-        case .content: return EndedWait(rest: .chunks, region: region)
-        case .bring, .clone: return EndedWait(rest: .answer, region: region)
-        case .compound, .propose: break
-        }
-        // Before it was sent there somebody who leads was looked for.
-        var wait = EndedWait(known: told ?? [], rest: .leader, region: region)
-        guard node != settings.id else { return wait }
-        let answered = UInt64(clamping: (now - call.sentAt).inNanoseconds / 1_000)
-        let there = wait.known.reduce(UInt64(0)) { $0 + UInt64($1.microseconds) }
-        let way = answered > there ? answered - there : 0
-        wait.known.append(TimePart(told == nil ? .answer : .link, in: region, count: 1, microseconds: UInt32(clamping: way)))
-        return wait
-    }
-
-    /// An index to read at: a leader asks the majority, others ask the leader.
-    func endedWait(readOf group: GroupID) -> EndedWait {
-        let leader = groups.with(group) { $0.leader } ?? nil
-        guard let leader, leader != settings.id else { return EndedWait(rest: .quorum, region: settings.region) }
-        return EndedWait(rest: .link, region: region(of: leader) ?? settings.region, count: 1)
-    }
-
-    func endedWait(_ costs: FetchCosts) -> EndedWait {
-        EndedWait(
-            rest: .chunks, region: costs.last.flatMap { region(of: $0) } ?? settings.region,
-            count: UInt32(clamping: costs.chunksFromRegion + costs.chunksFromAfar))
-    }
 }

@@ -64,14 +64,6 @@ struct JournalPins {
     }
 }
 
-extension ClientSession {
-    /// The trees whose chunks the session keeps from garbage collection.
-    var trees: [NamespaceTree] {
-        guard let volume else { return [] }
-        return volume.trees + journalPins.trees.filter { !$0.records.isIdentical(to: volume.staged.tree.records) }
-    }
-}
-
 /// A part of a journal as values: what makes bytes of it takes its time, and does that elsewhere.
 package struct JournalSource: Sendable {
     struct Start {
@@ -163,6 +155,40 @@ enum JournalEntry: UInt32 {
     }
 }
 
+extension VolumeSessions {
+    /// As `journal(of:after:)`, for the caller that writes it to disk. `place` confirms that the journal is durable up to there.
+    mutating func journalToWrite(of session: SessionID, after place: JournalPart.Place?) -> JournalSource? {
+        guard let source = journal(of: session, after: place), let tree = clients[session]?.volume.staged.tree else { return nil }
+        _ = clients.update(session) {
+            if let place { $0.journalPins.noteDurable(place) }
+            let known = $0.volume.journal?.durableGeneration
+            $0.volume.journal?.durableGeneration = place?.generation ?? known ?? 0
+            $0.journalPins.offer(tree, at: source.end)
+        }
+        return source
+    }
+
+    /// What a session's journal has beyond `place`, and all of it where it has begun anew since. Nil where there is no such session.
+    func journal(of session: SessionID, after place: JournalPart.Place?) -> JournalSource? {
+        guard let volume = clients[session]?.volume, let journal = volume.journal else { return nil }
+        let had = place.flatMap { $0.generation == journal.generation ? min($0.count, journal.changes.count) : nil }
+        let start = JournalSource.Start(
+            version: journal.loaded?.version ?? volume.version, base: journal.loaded?.tree ?? volume.base, staged: journal.start,
+            numbers: volume.numbers, attempt: journal.attempt.flatMap { attempt in volume.pending.map { ($0.tree, attempt.after) } })
+        return JournalSource(
+            start: had == nil ? start : nil,
+            changes: Array(journal.changes[(had ?? 0)...]),
+            end: JournalPart.Place(generation: journal.generation, count: journal.changes.count))
+    }
+}
+
+extension VolumeClient {
+    /// The trees whose chunks the session keeps from garbage collection.
+    var trees: [NamespaceTree] {
+        volume.trees + journalPins.trees.filter { !$0.records.isIdentical(to: volume.staged.tree.records) }
+    }
+}
+
 extension VolumeSession {
     /// A session with a journal: one that goes on with what `entries` hold, or a new one where there are none.
     static func journaled(_ entries: [[UInt8]], _ state: NamespaceState, _ options: SessionOptions, at time: WallTime)
@@ -219,32 +245,5 @@ extension VolumeSession {
             }
         case .start, nil: throw .badValue(what: "entry that may come here", value: UInt64(tag))
         }
-    }
-}
-
-extension NodeState {
-    /// As `journal(of:after:)`, for the caller that writes it to disk. `place` confirms that the journal is durable up to there.
-    package mutating func journalToWrite(of session: SessionID, after place: JournalPart.Place?) -> JournalSource? {
-        guard let source = journal(of: session, after: place), let tree = sessions[session]?.volume?.staged.tree else { return nil }
-        _ = sessions.update(session) {
-            if let place { $0.journalPins.noteDurable(place) }
-            let known = $0.volume?.journal?.durableGeneration
-            $0.volume?.journal?.durableGeneration = place?.generation ?? known ?? 0
-            $0.journalPins.offer(tree, at: source.end)
-        }
-        return source
-    }
-
-    /// What a session's journal has beyond `place`, and all of it where it has begun anew since. Nil where there is no such session.
-    package func journal(of session: SessionID, after place: JournalPart.Place?) -> JournalSource? {
-        guard let volume = sessions[session]?.volume, let journal = volume.journal else { return nil }
-        let had = place.flatMap { $0.generation == journal.generation ? min($0.count, journal.changes.count) : nil }
-        let start = JournalSource.Start(
-            version: journal.loaded?.version ?? volume.version, base: journal.loaded?.tree ?? volume.base, staged: journal.start,
-            numbers: volume.numbers, attempt: journal.attempt.flatMap { attempt in volume.pending.map { ($0.tree, attempt.after) } })
-        return JournalSource(
-            start: had == nil ? start : nil,
-            changes: Array(journal.changes[(had ?? 0)...]),
-            end: JournalPart.Place(generation: journal.generation, count: journal.changes.count))
     }
 }

@@ -252,10 +252,12 @@ struct World {
         self.effects = []
         let watched = replay?.begins(node: node, at: now) == true ? hosts[node].state.view.parts : nil
         hosts[node].state.handle(event, now: local, into: &effects)
+        let isHousekeeping = if case .timer(.housekeeping, _) = event { true } else { false }
+        if isHousekeeping || options.isThorough { hosts[node].state.checkInvariants() }
         if let watched { look(event, node, effects, before: watched) }
         trace.note(effects: effects.count)
         interpret(&effects, of: node)
-        if case .timer(.housekeeping, _) = event { endIfChunkStoreFailed(node) }
+        if isHousekeeping { endIfChunkStoreFailed(node) }
     }
 
     private func look(_ event: Event, _ node: Int, _ effects: [Effect], before: [(String, String)]) {

@@ -25,7 +25,7 @@ package struct WorldOptions: Sendable {
     package var machines: [Machines]
     /// Machines that are not there at first, by number from 0: they join when a fault says so, and found nothing.
     package var late: [Int] = []
-    /// Computes the `EffectHash`, which slows a run down.
+    /// Computes the `EffectHash`, and checks a node's invariants after each event instead of once a second. This slows a run down.
     package var isThorough = false
     /// The feature level that the founders declare until they are upgraded (`Fault.raiseLevel`).
     package var firstLevel = FeatureLevel.newest

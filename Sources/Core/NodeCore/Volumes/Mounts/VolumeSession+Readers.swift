@@ -64,11 +64,7 @@ extension VolumeSession {
                 attributes.inode = path.base
                 return .attributes(attributes)
             }
-            throw .failure(
-                FileFailure(
-                    .stale, operation: operation.name, object: operation.object,
-                    cause: "it belongs to an earlier version than the session's",
-                    hint: "look up its name again"))
+            throw .refusal(.stale, operation, "it belongs to an earlier version than the session's", hint: "look up its name again")
         }
         return nil
     }

@@ -1,0 +1,233 @@
+import Consensus
+import Namespace
+import Primitives
+
+// Log entries that take long to decode or to apply. Jobs do both, on a copy of the machine.
+//
+// Raft hands over no further entries until the last batch is reported as applied. So while a job runs, the replica is merely behind:
+// it votes, appends and serves its applied state, and whatever needs the entry waits for its index.
+extension NodeState {
+    // MARK: Applying
+
+    private mutating func beginApplying(_ entry: RaftEntry, to id: GroupID, following: [RaftEntry]) {
+        guard let machine = node.groups.with(id, { $0.boxedMachine }) else { return }
+        let token = node.requests.makeToken()
+        let wanted = node.targets(of: id)
+        node.groupHost.applying[id] = PendingEntry(token: token, entry: entry, following: following)
+        node.emit(.job(token) { .applied(id, AppliedEntry(entry, on: machine.value, targets: wanted)) })
+    }
+
+    mutating func finishApplying(_ applied: AppliedEntry, to id: GroupID, token: WaitToken) {
+        // The replica may have been removed, or replaced by a snapshot.
+        guard let pending = node.groupHost.applying[id], pending.token == token, let before = node.groups.with(id, { $0.boxedMachine })
+        else {
+            return node.discard(applied)
+        }
+        _ = node.groupHost.applying.remove(id)
+        let entry = pending.entry
+        if case .success = applied.outcome {
+            _ = node.groups.update(id) {
+                $0.machine = applied.machine
+                $0.applied = entry.index
+                $0.snapshots.noteApplied(bytes: entry.payload.count)
+            }
+            if let earlier = before.value.files?.namespace.version {
+                VolumeCommitter.saveResultOfPendingCommit(in: id, after: earlier, &volumes, node)
+            }
+            node.discard(before)
+        }
+        guard conclude(entry, of: id, applied.outcome) else { return }
+        if !applied.checked.isEmpty {
+            maintenance.adoptOwn(applied.chunks, of: id, node)
+            ProgressReporter.expectOwnChunks(applied.checked, of: id, &node)
+        }
+        apply(id, pending.following)
+    }
+
+    /// Every replica computes the same result, so a proposer does not depend on the leader's answer, which may exceed a frame.
+    private mutating func answerOwnCalls(for entry: RaftEntry, of id: GroupID, _ reply: Answer) {
+        let own = node.calls.pending.keys(where: { (call: OutgoingCall) -> Bool in
+            guard call.group == id, case .propose(let envelope) = call.body else { return false }
+            return envelope == entry.payload
+        })
+        for call in own { node.received(reply, to: call, from: node.settings.id, attachment: nil) }
+    }
+
+    // MARK: Freeing
+
+    /// Call before a replica's machine is dropped or replaced.
+    mutating func discardMachine(of id: GroupID) {
+        guard let machine = node.groups.with(id, { $0.boxedMachine }), let state = machine.value.files?.namespace else { return }
+        if node.isLarge(state.tree) || state.history.versions.contains(where: { node.isLarge($0.tree) }) { node.discard(machine) }
+    }
+
+    private func volumeHistory(of id: GroupID) -> VersionHistory? {
+        node.groups.with(id) { $0.filesystem?.kind == .volume ? $0.machine.files?.namespace.history : nil } ?? nil
+    }
+
+    /// Even a small entry can drop the last version that holds a large tree.
+    private mutating func discardDroppedVersions(of id: GroupID, before: VersionHistory) {
+        guard let after = volumeHistory(of: id) else { return }
+        let added = Int(clamping: after.latest.id.rawValue - min(after.latest.id, before.latest.id).rawValue)
+        let dropped = before.versions.count + added - after.versions.count
+        if dropped > 0, node.settings.revealsDroppedVersions { node.deferred.append(.compute(Job(run: { nil }, discarded: (id, before)))) }
+        if dropped > 0, before.versions.prefix(dropped).contains(where: { node.isLarge($0.tree) }) { node.discard(before) }
+    }
+
+    mutating func apply(_ id: GroupID, _ entries: [RaftEntry]) {
+        guard node.groups.with(id, { $0.halt == nil }) == true else { return }
+        for (position, entry) in entries.enumerated() {
+            if entry.kind == .command, node.isLarge(entry.payload, for: id) {
+                beginApplying(entry, to: id, following: Array(entries[(position + 1)...]))
+                break
+            }
+            // The first entry of its own term: only now a leader has all that was granted before it. Who came with the entries since it
+            // was elected would have no lease, and hold its locks for ever, or count as silent.
+            if entry.kind == .noop, node.groups.with(id, { $0.isLeader && $0.term == entry.term }) == true {
+                fileLeader.renewAllLeases(of: id, node)
+            }
+            var adopted: [ChunkReference] = []
+            let census = fileLeader.hasOpenFiles(in: id) ? node.groups.with(id) { $0.machine.files?.namespace.census } ?? nil : nil
+            let history = volumeHistory(of: id)
+            guard let outcome = node.groups.update(id, { $0.apply(entry, adopting: &adopted) }) else { return }
+            if let history {
+                discardDroppedVersions(of: id, before: history)
+                VolumeCommitter.saveResultOfPendingCommit(in: id, after: history.latest.id, &volumes, node)
+            }
+            if let census, case .success = outcome, let state = node.groups.with(id, { $0.machine.files?.namespace }) ?? nil {
+                fileLeader.keepRemovedFiles(in: id, before: census, after: state)
+            }
+            guard conclude(entry, of: id, outcome) else { return }
+            if !adopted.isEmpty, let wanted = node.targets(of: id) {
+                maintenance.adopt(adopted, of: id, by: wanted, node)
+                ProgressReporter.expectChunks(adopted, of: id, by: wanted, &node)
+            }
+        }
+        afterApplying(id)
+    }
+
+    /// Answers the proposer of an applied entry. Halts the replica and returns false if the entry could not be decoded.
+    private mutating func conclude(_ entry: RaftEntry, of id: GroupID, _ outcome: Result<[UInt8]?, UndecodableEntry>) -> Bool {
+        var reply: Answer?
+        switch outcome {
+        case .success(let result): if let result { reply = .applied(index: entry.index, result: result) }
+        case .failure(let undecodable):
+            haltReplica(GroupHalt(group: id, index: entry.index, entry: undecodable))
+            afterApplying(id)
+            return false
+        }
+        node.counters.entriesApplied += 1
+        if let waiting = node.groups.update(id, { $0.proposals.takeApplied(entry.index) }) ?? nil {
+            if waiting.term == entry.term, let reply {
+                node.answerProposer(waiting.who, reply, telling: node.timing(waiting, entry.index, of: id))
+            } else {
+                node.answerProposer(waiting.who, .notLeader(node.groups.with(id) { $0.leader } ?? nil))
+            }
+        }
+        if let reply, case .applied(_, let result) = reply, node.isLarge(result: result) {
+            answerOwnCalls(for: entry, of: id, reply)
+        }
+        return true
+    }
+
+    /// `isReplaced` where a snapshot took the place of the state, so that nobody knows what is new in it.
+    private mutating func afterApplying(_ id: GroupID, isReplaced: Bool = false) {
+        guard let applied = node.groups.with(id, { $0.applied }) else { return }
+        driveRaft(.group(id, .applied(index: applied)))
+        wakeAppliedWaits(id)
+        fileLeader.entriesApplied(in: id, &node)
+        answerHolding()
+        if id == .catalog { catalogApplied(whole: isReplaced) } else { ProgressReporter.report(id, &node) }
+        if !node.groupHost.applying.contains(id) { saveSnapshotIfDue(id) }
+    }
+
+    /// Answers those who wait until this node holds something, and now does.
+    private mutating func answerHolding() {
+        let satisfied = node.incoming.waits.indices { node.holds($0.group, $0.index) }
+        guard !satisfied.isEmpty else { return }
+        for wait in node.incoming.takeWaits(at: satisfied) { node.answer(wait.call, to: wait.node, .done) }
+    }
+
+    private mutating func wakeAppliedWaits(_ id: GroupID) {
+        guard node.groups.with(id, { !$0.appliedWaits.isEmpty }) == true else { return }
+        let ready = node.groups.update(id) { group in
+            let applied = group.applied
+            defer { group.appliedWaits.removeAll { $0.index <= applied } }
+            return group.appliedWaits.filter { $0.index <= applied }
+        }
+        for wait in ready ?? [] { node.resolve(wait.token, .done) }
+    }
+
+    private mutating func saveSnapshotIfDue(_ id: GroupID) {
+        let isDue = node.groups.with(id) {
+            $0.snapshots.isDue(
+                applied: $0.applied, hasUploads: $0.hasUploads, entryLimit: node.settings.snapshotEntries,
+                byteLimit: node.settings.snapshotBytes)
+        }
+        guard isDue == true, let group = node.groups[id] else { return }
+        guard let metadata = node.raft.snapshotMetadata(of: id, at: group.applied) else { return }
+        _ = node.groups.update(id) { $0.snapshots.beginSaving() }
+        // Digests are cached in pages that the copy shares; they are computed here, so that encoding it
+        // on another thread only reads them.
+        _ = group.machine.digest
+        node.emit(.saveSnapshot(id, metadata, group.machine))
+    }
+
+    mutating func groupCompletion(_ event: Event) {
+        switch event {
+        case .logDurable(let token):
+            driveRaft(.persisted(token: token))
+            node.groupHost.noteSynced(&node.groups, node.raft, now: node.now)
+            answerHolding()
+        case .logFailed(_, let reason):
+            // Nothing was acknowledged that is not durable; a node whose log fails must not go on.
+            node.emit(.publish(.fault("the log cannot be written: \(reason)")))
+        case .snapshotSaved(let id, let metadata, let ok, let bytes):
+            _ = node.groups.update(id) { $0.snapshots.endSaving(index: metadata.index, size: bytes, ok: ok) }
+            if ok {
+                node.counters.snapshotsSaved += 1
+                driveRaft(.group(id, .compact(metadata)))
+            }
+        case .snapshotReceived(let id, let metadata, let machine):
+            guard let applied = node.groups.with(id, { $0.applied }), metadata.index > applied, node.halt(of: id) == nil else { return }
+            guard !node.groupHost.departing.contains(id) else { return node.discard(machine) }
+            if let pending = node.groupHost.applying[id], metadata.index <= pending.lastIndex {
+                // Raft has handed these entries over already, so it only acknowledges the snapshot.
+                node.discard(machine)
+                return driveRaft(.group(id, .snapshotReceived(metadata)))
+            }
+            _ = node.groupHost.applying.remove(id)
+            discardMachine(of: id)
+            _ = node.groups.update(id) {
+                $0.restart(from: machine, members: metadata.configuration.members)
+                $0.applied = metadata.index
+                $0.snapshots.noteReceived(index: metadata.index, size: machine.loadedBytes)
+                $0.configuration = metadata.configuration
+                ($0.lag.incoming, $0.lag.awaited) = (OrderedTable(), OrderedTable())
+            }
+            driveRaft(.group(id, .snapshotReceived(metadata)))
+            // What the entries that it stands for named was never adopted.
+            maintenance.expedite(node)
+            afterApplying(id, isReplaced: true)
+        case .snapshotSent(let id, let to, let ok): driveRaft(.group(id, .snapshotSendFinished(to: to, ok: ok)))
+        default: preconditionFailure("no completion of a group: \(event)")
+        }
+    }
+
+    /// Stops a replica until the node restarts. Its state stays at the entry before `halt.index`.
+    private mutating func haltReplica(_ halt: GroupHalt) {
+        let id = halt.group
+        leaveRaft(id)
+        let term = node.groups.with(id) { $0.term } ?? 0
+        roleChanged(id, .follower, term, nil)
+        let waits = node.groups.update(id) { group -> [WaitToken] in
+            group.halt = halt
+            let unreachable = group.appliedWaits.filter { $0.index >= halt.index }
+            group.appliedWaits.removeAll { $0.index >= halt.index }
+            return unreachable.map { $0.token }
+        }
+        let failure = halt.failure(operation: "read", object: "group \(id)", node: node.settings.id)
+        for token in waits ?? [] { node.resolve(token, .failed(failure)) }
+        node.emit(.publish(.groupHalted(halt)))
+    }
+}

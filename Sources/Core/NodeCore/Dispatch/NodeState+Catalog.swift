@@ -1,0 +1,138 @@
+import Catalog
+import Consensus
+import FileAPI
+import Primitives
+
+extension NodeState {
+    mutating func beginCatalogCheck() {
+        if node.groupHost.catalogChecks.begin() { begin(.background(.checkCatalog), deadline: node.now + .seconds(10)) }
+    }
+
+    mutating func endCatalogCheck(hasSucceeded: Bool) {
+        node.groupHost.catalogChecks.end(hasSucceeded: hasSucceeded)
+        guard hasSucceeded else { return }
+        for group in node.groupHost.departing.keys { if let record = node.catalog.filesystem(of: group) { follow(record) } }
+    }
+
+    /// Ends what is left here of file systems that are gone. One that the catalog does not name any more
+    /// was purged if its number had been given out: numbers are never given out twice.
+    private mutating func removeDeletedGroups(among ids: [GroupID], _ state: CatalogState) {
+        for id in ids where id != .catalog && node.groups.contains(id) {
+            if let isStored = state.with(id, { $0.isStored }) {
+                if isStored { continue }
+            } else if id.rawValue >= state.nextGroup {
+                continue
+            }
+            _ = node.groupHost.takeRestored(id)
+            removeGroup(id)
+        }
+    }
+
+    mutating func beginCatalogChange(_ request: RequestID, _ asked: CatalogCommand, deadline: Instant) {
+        if let failure = node.tooManyProposals(.catalog, asked.action.operation, "catalog") {
+            node.emit(.reply(request, .failed(failure)))
+            return
+        }
+        if let failure = refuseUnsupported(asked.action) {
+            node.emit(.reply(request, .failed(failure)))
+            return
+        }
+        if let halted = node.halt(of: .catalog) {
+            node.emit(
+                .reply(request, .failed(halted.failure(operation: asked.action.operation, object: "catalog", node: node.settings.id))))
+            return
+        }
+        var command = asked
+        command.at = node.wallTime
+        if case .trashFilesystem(let id, _) = asked.action {
+            let seconds = node.supports(.trash) ? node.settings.upkeep.trashSeconds : 0
+            command.action = seconds > 0 ? .trashFilesystem(id, seconds: seconds) : .deleteFilesystem(.id(id), allowMissing: false)
+        }
+        // A heartbeat is idempotent. With a stamp it would fail whenever a wall-clock step expires this node's client session.
+        if case .heartbeatApp = command.action { command.stamp = nil } else { command.stamp = node.makeStamp(.catalog) }
+        begin(.catalog(request, command.xdrBytes, operation: command.action.operation), deadline: deadline)
+    }
+
+    /// Refuses a catalog command that the cluster's feature level does not include.
+    private func refuseUnsupported(_ action: CatalogAction) -> FileFailure? {
+        switch action {
+        case .undeleteFilesystem, .emptyTrash, .scheduleSnapshots:
+            return node.supports(.trash) ? nil : node.unsupported(.trash, operation: action.operation, object: "catalog")
+        default: break
+        }
+        let usesScope =
+            switch action {
+            case .setRegions: true
+            case .createFilesystem(let wanted): wanted.policy.scope != .everywhere
+            default: false
+            }
+        return usesScope && !node.supports(.regionScopes)
+            ? node.unsupported(.regionScopes, operation: action.operation, object: "regions") : nil
+    }
+
+    /// Brings this node's groups in line with the catalog as applied here: those that commands have touched since the
+    /// last time, or all of them, where what is known was not learnt command by command.
+    mutating func catalogApplied(whole isWhole: Bool = false) {
+        guard node.knowsCluster,
+            let touches = node.groups.update(.catalog, { $0.machine.catalog.takeTouches() })
+        else { return }
+        var isWhole = isWhole || touches.isOverfull
+        let state = node.catalog
+        if isWhole || touches.hasNodes {
+            let wasUnbound = node.isUnbound
+            for (id, record) in state.nodes where node.directory[id] != record { node.directory[id] = record }
+            if wasUnbound, !node.isUnbound { isWhole = true }
+            admission.bindDirectory(&node)
+            maintenance.keepLastCopies(&node)
+        }
+        if isWhole || touches.hasNodes || !touches.groups.isEmpty { mover.wakeOutdatedPlacements(&node) }
+        if isWhole {
+            for (_, record) in state.filesystems { follow(record) }
+            // A group of which the catalog has not spoken is kept: after a restart the end of the catalog's log is
+            // applied only when a leader is known. A group goes when the catalog says that it is deleted.
+            removeDeletedGroups(among: node.groups.keys, state)
+            endSessionsOfDeleted(state)
+        } else if !touches.groups.isEmpty {
+            let touched = Set(touches.groups).sorted()
+            // In the order of a whole walk, so that what is known does not depend on how it was learnt.
+            let records = touched.compactMap { state.filesystem(of: $0) }.sorted { $0.id < $1.id }
+            for record in records { follow(record) }
+            let hasDeleted = records.count < touched.count || !records.allSatisfy(\.isActive)
+            if hasDeleted { removeDeletedGroups(among: touched, state) }
+            if hasDeleted || !node.sessions.keys(where: { $0.isSuspended }).isEmpty { endSessionsOfDeleted(state) }
+            Expiry.collectIfLow(after: records, &node)
+        }
+    }
+
+    /// Starts, removes or steers this node's replica of one file system.
+    private mutating func follow(_ record: FilesystemRecord) {
+        // A halted replica has left Raft, and must not be started again.
+        let running = node.raft.contains(record.group) || node.halt(of: record.group) != nil
+        let planned = record.isStored && record.plan.contains(node.settings.id)
+        // A replica that the plan no longer names stays until the group does without it: its vote, and what
+        // only it holds, may be needed until then.
+        let leaving = record.isStored && !record.isSettled && (running || node.groupHost.hasRestored(record.group))
+        if planned || leaving, !running, !node.isUnbound || node.groupHost.hasRestored(record.group) { startGroup(record) }
+        // One that was found on the disk and never began goes too: nobody would hear of it otherwise.
+        if planned || leaving {
+            node.groupHost.endDeparture(record.group)
+        } else if running || node.groups.contains(record.group), !record.isStored || node.groupHost.depart(record.group) {
+            _ = node.groupHost.takeRestored(record.group)
+            removeGroup(record.group)
+        }
+        mover.followScope(record, &node)
+        // Sessions would keep the chunks of a volume that has left this region.
+        if !record.policy.scope.stored.isEmpty, !record.policy.scope.admits(node.settings.region), !node.groups.contains(record.group) {
+            for id in node.sessions.keys(where: { $0.group == record.group }) { closeSession(id) }
+        }
+        if running { followPlan(record) }
+    }
+
+    private mutating func endSessionsOfDeleted(_ state: CatalogState) {
+        for (id, session) in node.sessions {
+            let (isActive, isStored) = state.filesystems.with(session.filesystem) { ($0.isActive, $0.isStored) } ?? (false, false)
+            guard !isActive || session.isSuspended else { continue }
+            _ = node.sessions.update(id) { ($0.isSuspended, $0.isDeleted) = (!isActive, $0.isDeleted || !isStored) }
+        }
+    }
+}

@@ -1,0 +1,43 @@
+import Catalog
+import Consensus
+import Membership
+import Primitives
+
+// Before a node stops it hands over what it leads, so that nobody waits for an election.
+extension NodeState {
+    /// Hands every group that is led here to a voter that has everything, nearest to home first, and looks
+    /// again until none is left. The host bounds the wait.
+    mutating func handOver() {
+        guard node.groupHost.isHandingOver else { return }
+        var isOver = true
+        for (id, hosted) in node.groups where hosted.isLeader {
+            guard let status = node.raft.status(id), status.role == .leader else { continue }
+            guard status.transferTarget == nil else {
+                isOver = false
+                continue
+            }
+            guard let heir = self.heir(of: id, status) else { continue }
+            isOver = false
+            driveRaft(.group(id, .transferLeadership(to: heir)))
+        }
+        if isOver {
+            node.groupHost.endHandOver()
+            node.emit(.publish(.handedOver))
+        } else {
+            node.emit(.startTimer(.handOver, generation: 0, at: node.now + .milliseconds(50)))
+        }
+    }
+
+    private func heir(of id: GroupID, _ status: RaftStatus) -> NodeID? {
+        let home = id == .catalog ? node.catalog.catalogPlan?.home : node.catalog.filesystem(of: id)?.leaderRegion
+        let ready = status.peers.filter { peer in
+            status.configuration.voters.contains(peer.id) && peer.isReachable && peer.state == .replicate
+                && node.swim.member(peer.id)?.status == .alive
+        }
+        return ready.max { rank($0, home) < rank($1, home) }?.id
+    }
+
+    private func rank(_ peer: RaftStatus.Peer, _ home: RegionID?) -> (Int, UInt64, UInt64) {
+        (node.region(of: peer.id) == home ? 1 : 0, peer.match, .max - peer.id.rawValue)
+    }
+}

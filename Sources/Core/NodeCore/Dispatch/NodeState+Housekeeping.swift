@@ -1,0 +1,70 @@
+import Catalog
+import Membership
+import Primitives
+
+extension NodeState {
+    mutating func beginRoundIfDue() {
+        if let limit = maintenance.beginRoundIfDue(node) { begin(.background(.confirmReplicas), deadline: node.now + limit) }
+    }
+
+    /// One turn of each walk over chunks.
+    mutating func maintenanceTurn() {
+        node.isMaintenanceTimerArmed = false
+        maintenance.turn(&node)
+        mover.continuePinning(&node)
+        rebalancer.continueFills(&surveyor, &node)
+        surveyor.continueSurveys(&node)
+        if maintenance.needsTurn { node.armMaintenanceTimer() }
+    }
+
+    /// Runs every second.
+    mutating func housekeeping() {
+        let seconds = node.now.nanoseconds / 1_000_000_000
+        // Medians of many samples move slowly, but Raft's timers need the first ones soon.
+        if seconds % 5 == 0 || node.clock.startedAt + .seconds(30) > node.now { shareRoundTrips() }
+        if node.settings.mutant != .commitNotSaved { saveCommits() }
+        checkMembership()
+        admission.bindDirectory(&node)
+        rebalancer.followWriters(&node)
+        rebalancer.planMoves(&node)
+        // A halted catalog has outdated plans, which must not change any group's membership.
+        if node.halt(of: .catalog) == nil { rebalancer.reconcileGroups(&surveyor, &node) }
+        beginCatalogCheck()
+        expireIdleSessions()
+        let localLeases = remoteFiles.renewLocks(&node)
+        fileLeader.renewSessions(localLeases, of: node.settings.id, node)
+        fileLeader.tick(&node)
+        mover.forgetPlacements(node) { volumes.placements }
+        Expiry.expireUploads(&node)
+        ProgressReporter.tick(&node)
+        VolumeCommitter.beginBackgroundCommits(&volumes, &node)
+        if node.groups.with(.catalog, { $0.isLeader }) == true, node.catalog.hasRunningApps {
+            Expiry.expireApps(&node)
+            if seconds % 60 == 0 { Expiry.forgetOldTokens(&node) }
+        }
+        volumes.refreshFileCount(node)
+        if mover.arePinsDue(node) { mover.beginPinning(volumes.pinnedTrees(node) + fileLeader.removedFileTrees, &node) }
+        Expiry.purgeDeleted(&node)
+        Expiry.emptyTrashIfDue(filesLeft: volumes.filesLeft(node), &node)
+        maintenance.tick(&node)
+        surveyor.scheduleSurveys(&node)
+        beginRoundIfDue()
+        Expiry.expireVersions(&node)
+        fileLeader.takeScheduledSnapshots(&node)
+        SessionResumer.renewHolds(&volumes, &node)
+        SessionResumer.watchSilentClients(&volumes, &node)
+    }
+
+    /// Runs every second, and checks every five seconds that this node is still a member.
+    private mutating func checkMembership() {
+        guard let introduction = node.settings.introduction else { return }
+        if !node.groupHost.catalogWasKnown, node.knowsCatalog {
+            node.groupHost.noteCatalogKnown()
+            catalogApplied(whole: true)
+        }
+        guard admission.isCheckDue(now: node.now), !admission.reportRemoval(&node) else { return }
+        let unknown = admission.nodesUnknownToGossip(node)
+        if !unknown.isEmpty { driveSWIM(.join(unknown)) }
+        admission.checkRegistration(introduction, &node)
+    }
+}

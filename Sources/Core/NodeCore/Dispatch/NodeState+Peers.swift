@@ -1,0 +1,119 @@
+import Consensus
+import Membership
+import Primitives
+
+// SWIM's effects. Gossip advises: it tells Raft whom not to wait for, and the planner who is far.
+extension NodeState {
+    mutating func startGossip() { driveSWIM(.start) }
+
+    mutating func gossip(_ event: Event) {
+        switch event {
+        case .disk(let capacity, let free):
+            maintenance.noteDisk(capacity: capacity, free: free)
+            let told = node.swim.member(node.settings.id)?.facts
+            if let facts = told?.withDisk(capacityBytes: capacity, freeBytes: free) { publish(facts) }
+        case .gossip(let from, let packet): driveSWIM(.packet(from: from, packet.value))
+        case .syncRequest(let token, let payload): driveSWIM(.syncRequest(token, payload))
+        case .syncReply(let id, let payload): driveSWIM(.syncReply(id, payload))
+        case .syncFailed(let id): driveSWIM(.syncFailed(id))
+        case .leave:
+            driveSWIM(.leave)
+        default: preconditionFailure("no event of gossip: \(event)")
+        }
+    }
+
+    mutating func driveSWIM(_ event: SWIMEvent) {
+        var out: [SWIMEffect] = []
+        node.deferred.swapSpare(&out)
+        node.swim.handle(event, now: node.now, into: &out)
+        out.drain { effect in
+            switch effect {
+            case .send(let to, let packet): node.emit(.gossip(to: to, Boxed(packet)))
+            case .startTimer(let timer, let generation, let at): node.emit(.startTimer(.swim(timer), generation: generation, at: at))
+            case .cancelTimer(let timer): node.emit(.cancelTimer(.swim(timer)))
+            case .sync(let id, let endpoint, let peer, let payload): node.emit(.sync(id, with: endpoint, node: peer, payload))
+            case .syncReply(let token, let payload): node.emit(.answerSync(token, payload))
+            case .memberChanged(let record, let previous, _): memberChanged(record, previous)
+            case .factsChanged, .memberForgotten: break
+            case .regionUnreachable(let region, _): node.emit(.publish(.region(region, reachable: false)))
+            case .regionReachable(let region): node.emit(.publish(.region(region, reachable: true)))
+            case .identityConflict(let peer, let a, let b):
+                let places = [a, b].compactMap { $0?.description }.joined(separator: " and ")
+                node.emit(.publish(.fault("node id \(peer) is claimed twice\(places.isEmpty ? "" : ", by \(places)")")))
+            case .leaveFinished: node.emit(.publish(.left))
+            }
+        }
+        node.deferred.swapSpare(&out)
+    }
+
+    private mutating func memberChanged(_ record: MemberRecord, _ previous: MemberStatus?) {
+        node.emit(.publish(.member(record.id, status: record.status.description)))
+        node.emit(.peer(record))
+        switch record.status {
+        case .alive: if previous == .dead || previous == .left { driveRaft(.reachable(record.id)) }
+        case .dead, .left:
+            driveRaft(.unreachable(record.id))
+            node.failTransfers(to: record.id)
+        case .suspect: break
+        }
+    }
+
+    /// Once a second: what was measured goes to Raft, whose timers follow it.
+    mutating func shareRoundTrips() {
+        let measured = node.swim.roundTripsForTimeouts
+        if !measured.isEmpty { driveRaft(.roundTrips(measured)) }
+    }
+
+    mutating func peerConnected(_ peer: NodeID) {
+        driveRaft(.reachable(peer))
+        rebalancer.hastenFills(now: node.now)
+        node.resendCalls(to: peer)
+        ProgressReporter.report(to: peer, &node)
+    }
+
+    /// Calls to a lost peer go elsewhere at once, or to it again when it is back.
+    mutating func peerLost(_ peer: NodeID) {
+        driveRaft(.unreachable(peer))
+        driveSWIM(.doubt(peer))
+        node.failTransfers(to: peer)
+        node.calls.peerLost(peer, now: node.now)
+    }
+
+    mutating func receive(_ message: Message, from: NodeID, attachment: Payload?) {
+        switch message {
+        case .raft(var batch):
+            if !node.groupHost.departing.isEmpty { batch.items.removeAll { node.groupHost.departing.contains($0.group) } }
+            driveRaft(.batch(from: from, batch))
+        case .answer(let id, let answer): node.received(answer, to: id, from: from, attachment: attachment)
+        case .tellingAnswer(let id, let answer, let parts): node.received(answer, to: id, from: from, attachment: attachment, told: parts)
+        case .call(let id, let call): dispatch(id, call, from: from, attachment, isTimed: false, deadline: nil)
+        case .tellingCall(let id, let call): dispatch(id, call, from: from, attachment, isTimed: true, deadline: nil)
+        case .expiringCall(let id, let call, let expiry, let isTimed):
+            let (left, overflow) = expiry.nanoseconds.subtractingReportingOverflow(node.wallTime.nanoseconds)
+            let deadline = node.now + min(.nanoseconds(overflow ? 0 : max(left, 0)), .seconds(86_400))
+            dispatch(id, call, from: from, attachment, isTimed: isTimed, deadline: deadline)
+        }
+    }
+
+    private mutating func dispatch(_ id: CallID, _ call: Call, from: NodeID, _ attachment: Payload?, isTimed: Bool, deadline: Instant?) {
+        switch call {
+        case .renew(let leases):
+            fileLeader.renewSessions(leases, of: from, node)
+            node.answer(id, to: from, .done)
+        case .progress(let reports): ProgressReporter.receive(reports, from: from, &node)
+        default: node.serve(id, call, from: from, attachment: attachment, isTold: isTimed, deadline: deadline)
+        }
+    }
+
+    /// Facts replace those that still wait to be sent, so each update carries the labels.
+    mutating func publish(_ facts: MemberFacts) {
+        var facts = facts
+        let labels = maintenance.gossipLabels(node) + surveyor.gossipLabels
+        if !labels.isEmpty, var record = node.swim.member(node.settings.id) {
+            record.facts = facts
+            record.facts.labels = labels
+            if record.problem == nil { facts = record.facts }
+        }
+        driveSWIM(.updateFacts(facts))
+    }
+}

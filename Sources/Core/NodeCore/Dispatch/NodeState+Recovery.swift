@@ -1,0 +1,34 @@
+import Catalog
+import Consensus
+import Namespace
+import Primitives
+
+// A surviving node's part in the recovery from a lost majority (docs/internals/cluster.md#recovery).
+extension NodeState {
+    package var recoveryReport: RecoveryReport {
+        let hosted = node.groups.keys.filter { node.withRecord(of: $0) { $0.isStored } != false }
+        return RecoveryReport(
+            node: node.settings.id,
+            replicas: hosted.map { RecoveryReport.Replica(group: $0, position: node.raft.position(of: $0), lastChange: lastChange(of: $0)) }
+        )
+    }
+
+    private func lastChange(of group: GroupID) -> WallTime? {
+        guard let payload = node.raft.lastCommand(of: group) else {
+            return node.groups.with(group) { $0.filesystem?.kind == .volume ? $0.machine.files?.namespace.history.latest.time : nil } ?? nil
+        }
+        return group == .catalog ? (try? CatalogCommand(xdr: payload))?.at : (try? FilesCommand(xdr: payload))?.at
+    }
+
+    mutating func recover(_ step: RecoveryStep) {
+        switch step {
+        case .inspect: break
+        case .fence(let nodes): admission.fence(nodes.filter { $0 != node.settings.id })
+        case .rebuild(let group, let order):
+            let isClone = node.withRecord(of: group) { $0.options.origin != nil }
+            guard isClone != nil || group == .catalog else { return }
+            let command = isClone.map { FilesCommand(stamp: nil, at: node.wallTime, body: .rebuilt(isClone: $0)).xdrBytes }
+            driveRaft(.group(group, .rebuild(order, command: command)))
+        }
+    }
+}

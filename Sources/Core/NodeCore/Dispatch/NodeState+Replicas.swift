@@ -1,0 +1,196 @@
+import Catalog
+import Consensus
+import FileAPI
+import Primitives
+
+// The groups of this node: Raft's effects, proposals, what is applied, snapshots.
+extension NodeState {
+    /// The region-spanning group that knows which file systems exist: every node has a replica.
+    private func initialCatalogConfiguration() -> RaftConfiguration {
+        // Who joins is told who votes, and campaigns only when the log says that it may.
+        guard !node.cluster.founders.isEmpty else { return .empty }
+        let plan = node.catalogPlan()
+        return RaftConfiguration(voters: plan.voters.map(\.node), learners: plan.learners.map(\.node))
+    }
+
+    mutating func restore(_ restored: Restored) {
+        for (id, raft, machine) in restored.groups {
+            node.groups[id] = HostedGroup(
+                id: id, filesystem: machine?.filesystem, machine: machine ?? GroupMachine(), applied: raft.snapshot?.index ?? 0,
+                configuration: raft.snapshot?.configuration ?? raft.initialConfiguration, snapshotIndex: raft.snapshot?.index ?? 0)
+            _ = node.groups.update(id) { $0.lag.restoredCommit = min(raft.hardState.commit, raft.entries.last?.index ?? 0) }
+            node.groupHost.restore(id, raft)
+        }
+    }
+
+    /// Starts what the disk held; a file system's group whose configuration only the catalog knows
+    /// starts when the catalog has been applied up to it.
+    mutating func startGroups() {
+        if node.groups[.catalog] == nil {
+            node.groups[.catalog] = HostedGroup(
+                id: .catalog, filesystem: nil, machine: GroupMachine(), applied: 0, configuration: initialCatalogConfiguration(),
+                snapshotIndex: 0)
+        }
+        let raft =
+            node.groupHost.takeRestored(.catalog)?.starting(from: initialCatalogConfiguration())
+            ?? RaftRestored(initialConfiguration: initialCatalogConfiguration())
+        addToRaft(.catalog, raft)
+        catalogApplied(whole: true)
+    }
+
+    private mutating func addToRaft(_ id: GroupID, _ restored: RaftRestored) {
+        var out: [MultiRaftEffect] = []
+        node.raft.addGroup(id, restored: restored, now: node.now, into: &out)
+        interpret(&out)
+        node.emit(.publish(.groupStarted(id, node.groups.with(id) { $0.filesystem } ?? nil)))
+    }
+
+    /// Begins (or takes up again) the replica of a file system that the catalog says belongs here.
+    mutating func startGroup(_ record: FilesystemRecord) {
+        let configuration = foundingConfiguration(record)
+        if !node.groups.contains(record.group) {
+            node.groups[record.group] = HostedGroup(
+                id: record.group, filesystem: record.id, machine: GroupMachine(files: record), applied: 0, configuration: configuration,
+                snapshotIndex: 0)
+        }
+        let restored =
+            node.groupHost.takeRestored(record.group)?.starting(from: configuration) ?? RaftRestored(initialConfiguration: configuration)
+        _ = node.groups.update(record.group) {
+            $0.filesystem = record.id
+            if restored.snapshot == nil { $0.restart(from: GroupMachine(files: record), members: configuration.members) }
+        }
+        addToRaft(record.group, restored)
+        if record.planRevision > 1 { maintenance.expedite(node) }
+        followPlan(record)
+    }
+
+    mutating func saveCommits() {
+        var out: [MultiRaftEffect] = []
+        node.raft.saveCommits(into: &out)
+        interpret(&out)
+    }
+
+    mutating func leaveRaft(_ id: GroupID) {
+        var out: [MultiRaftEffect] = []
+        _ = node.groupHost.applying.remove(id)
+        node.raft.removeGroup(id, into: &out)
+        interpret(&out)
+    }
+
+    mutating func removeGroup(_ id: GroupID) {
+        node.wakeWatchers(of: id)
+        maintenance.replicaRemoved(id, node)
+        discardMachine(of: id)
+        guard let group = node.groups.remove(id) else { return }
+        leaveRaft(id)
+        let isDeleted = group.filesystem.flatMap { node.catalogRecord($0) }?.isStored != true
+        for who in group.proposals.proposers {
+            node.answerProposer(who, isDeleted ? .failed(gone(group)) : .notLeader(nil))
+        }
+        for wait in group.appliedWaits { node.resolve(wait.token, .failed(isDeleted ? gone(group) : moved(group))) }
+        rebalancer.endFill(id)
+        surveyor.forget(id)
+        node.groupHost.endDeparture(id)
+        node.emit(.removeGroup(id))
+        node.emit(.publish(.groupRemoved(id)))
+    }
+
+    private func gone(_ group: HostedGroup) -> FileFailure {
+        FileFailure(
+            .stale, operation: "use", object: group.filesystem?.description ?? "group \(group.id)", cause: "it has been deleted",
+            hint: "a new file system with the same name is a different file system")
+    }
+
+    private func moved(_ group: HostedGroup) -> FileFailure {
+        FileFailure(
+            .unavailable, operation: "use", object: group.filesystem?.description ?? "group \(group.id)",
+            cause: "its replica has moved away from this node", hint: "try again on another node")
+    }
+
+    mutating func driveRaft(_ event: MultiRaftEvent) {
+        var out: [MultiRaftEffect] = []
+        node.deferred.swapSpare(&out)
+        node.raft.handle(event, now: node.now, into: &out)
+        interpret(&out)
+        node.deferred.swapSpare(&out)
+    }
+
+    private mutating func interpret(_ out: inout [MultiRaftEffect]) {
+        interpretPostponed()
+        out.drain { effect in
+            switch effect {
+            case .apply(let id, let entries): apply(id, entries)
+            case .roleChanged(let id, let role, let term, let leader): roleChanged(id, role, term, leader)
+            default: node.executeRaft(effect)
+            }
+        }
+    }
+
+    mutating func interpretPostponed() {
+        guard !node.postponedRaftEffects.isEmpty else { return }
+        var postponed = exchange(&node.postponedRaftEffects, with: [])
+        interpret(&postponed)
+    }
+
+    mutating func roleChanged(_ id: GroupID, _ role: RaftRole, _ term: UInt64, _ leader: NodeID?) {
+        // Raft may have reported a role together with the entry that halted the replica.
+        guard node.halt(of: id) == nil else { return }
+        let wasLeader = node.groups.update(id) { group in
+            defer { (group.role, group.term, group.leader) = (role, term, leader) }
+            return group.isLeader
+        }
+        guard let wasLeader else { return }
+        node.emit(.publish(.roleChanged(id, role: role.word, term: term, leader: leader)))
+        if wasLeader, role != .leader { lostLeadership(id, leader) }
+        if role == .leader { gainedLeadership(id) }
+        guard let leader else { return }
+        node.calls.leaderElected(leader, of: id, now: node.now)
+    }
+
+    /// What is in the log may still be applied, and then its proposers are answered; but they are
+    /// told now, so that they ask the new leader. The stamp makes the second proposal harmless.
+    private mutating func lostLeadership(_ id: GroupID, _ leader: NodeID?) {
+        let waiting = node.groups.update(id) { $0.proposals.abandon() }
+        for who in waiting ?? [] { node.answerProposer(who, .notLeader(leader)) }
+        fileLeader.lostLeadership(id, &node)
+    }
+
+    private mutating func gainedLeadership(_ id: GroupID) {
+        fileLeader.renewAllLeases(of: id, node)
+        let (last, check) = (node.raft.lastIndex(of: id) ?? 0, node.groupHost.catalogChecks.next)
+        _ = node.groups.update(id) { group in
+            group.catalogCheck = check
+            group.uploadPartsThrough = last
+            // Renewals went to the previous leader, so every lease starts in full.
+            group.appLeases = LeaseAges()
+            group.holdLeases = LeaseAges()
+        }
+        if id == .catalog { admission.bootstrapIfNeeded(&node) }
+    }
+
+    /// What a group's log begins from. A replica of a group whose plan has changed since begins from
+    /// nothing and is told by the log, where the group's first leader wrote it: with the first plan it
+    /// might, together with others that begin anew, elect a leader without what was committed since.
+    private func foundingConfiguration(_ record: FilesystemRecord) -> RaftConfiguration {
+        guard record.planRevision == 1, !node.groupHost.wasReplanned(record.group) else { return .empty }
+        return RaftConfiguration(voters: record.foundingPlan.voters.map(\.node), learners: record.foundingPlan.learners.map(\.node))
+    }
+
+    /// Leaders are wanted where most is written, else in the home region, on nodes that stay.
+    mutating func followPlan(_ record: FilesystemRecord) {
+        let isCurrent = node.groups.with(record.group) {
+            $0.preference?.revision == record.planRevision && $0.preference?.region == record.leaderRegion
+        }
+        guard isCurrent == false else { return }
+        _ = node.groups.update(record.group) { $0.preference = (record.planRevision, record.leaderRegion) }
+        // A commit may wait for a replica that will never get it.
+        node.fail(.notEverywhere(record.id)) { call in
+            guard case .awaitApplied = call.body, let peer = call.fixed else { return false }
+            return call.group == record.group && !record.plan.contains(peer)
+        }
+        func voters(in region: RegionID) -> [NodeID] { record.plan.voters.filter { $0.region == region }.map(\.node) }
+        let wanted = voters(in: record.leaderRegion)
+        let preferred = wanted.isEmpty ? voters(in: record.region) : wanted
+        driveRaft(.group(record.group, .preference(preferredLeaders: preferred)))
+    }
+}

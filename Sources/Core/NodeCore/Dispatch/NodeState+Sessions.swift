@@ -1,0 +1,71 @@
+import Catalog
+package import FileAPI
+package import Primitives
+
+extension NodeState {
+    /// A file system that is unknown here may have been created or undeleted a moment ago elsewhere: the catalog's
+    /// leader is asked once before it is called missing.
+    mutating func performOpen(_ filesystem: FilesystemID, _ options: SessionOptions, _ progress: inout RequestProgress) throws(Interrupt)
+        -> SessionID
+    {
+        if node.catalogRecord(filesystem).map({ $0.deletion != nil }) ?? true { try node.catchUp(with: .catalog, &progress) }
+        switch filesystem.kind {
+        case .volume: try ReplicaFreshness.catchUpIfNeeded(filesystem, options, &node, &progress)
+        case .nfs: try remoteFiles.prepareSession(filesystem, options, &node, &progress)
+        }
+        do throws(FileFailure) {
+            let (session, record) = try node.makeSession(filesystem, options)
+            switch filesystem.kind {
+            case .volume:
+                try volumes.openSession(session, record, journal: options.journal, isConfirmed: !progress.session.isUnconfirmed, &node)
+            case .nfs: try remoteFiles.openSession(session, record, node)
+            }
+            node.addSession(session)
+            return session.id
+        } catch { throw .failure(error) }
+    }
+
+    mutating func closeSession(_ id: SessionID) {
+        for buffer in remoteFiles.closeSession(id, &node) { node.emit(.dropBuffer(buffer)) }
+        volumes.closeSession(id, &node)
+    }
+
+    /// Sessions that nobody used for their idle limit are ended.
+    mutating func expireIdleSessions() {
+        let time = node.now
+        for id in node.sessions.keys(where: { $0.active == 0 && $0.lastUse + $0.options.idleLimit < time }) { closeSession(id) }
+    }
+
+    /// One run of a file operation.
+    mutating func performOperation(_ operation: FileOperation, session id: SessionID, payload: Payload?, _ progress: inout RequestProgress)
+        throws(Interrupt) -> FileValue
+    {
+        let kind = node.sessions.with(id) { $0.filesystem.kind }
+        if kind == .volume { return try volumes.perform(operation, session: id, payload: payload, &node, &mover, &progress) }
+        if kind == .nfs, progress.session.mark != nil { try remoteFiles.requireReceipt(for: operation, node) }
+        let (session, isFirstRun) = try node.enter(operation, session: id, &progress)
+        guard case .clone(let target, let version) = operation else {
+            return try remoteFiles.perform(operation, session, payload: payload, &node, &progress)
+        }
+        if isFirstRun { try volumes.checkFileLimit(for: operation, session, node) }
+        return try Cloner.request(of: session, at: version, into: target, &node, &progress)
+    }
+
+    /// The answer that the operation would come to if it went its whole way now; nil where that may take a wait, keeps something for later, or
+    /// fails. For sessions whose front end's clients look names up and read ahead themselves.
+    ///
+    /// It changes nothing. It is mutating because the state of a class would be copied, table by table, for a call that is not.
+    package mutating func localAnswer(_ operation: FileOperation, in id: SessionID, now: Instant) -> LocalAnswer? {
+        if case .asClient(let operation, let client) = operation {
+            return remoteFiles.localAnswer(operation, for: client, in: id, now: now, node)
+        }
+        return remoteFiles.localAnswer(operation, for: nil, in: id, now: now, node)
+    }
+
+    /// It was given: the session is in use.
+    package mutating func noteLocalAnswer(in id: SessionID, now: Instant) {
+        node.counters.operations += 1
+        node.counters.compoundsServed += 1
+        _ = node.sessions.update(id) { $0.lastUse = now }
+    }
+}

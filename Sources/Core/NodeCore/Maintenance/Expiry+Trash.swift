@@ -1,0 +1,73 @@
+import Catalog
+import Membership
+import Primitives
+
+// Emptying the trash without a request: when its time ends, and when the disk, the memory or the catalog's records are needed.
+extension Expiry {
+    /// A disk is low with less than a tenth of its capacity free, and less than this many bytes.
+    private static var lowDiskBytes: UInt64 { 10 << 30 }
+
+    /// Runs every second.
+    static func emptyTrashIfDue(filesLeft: UInt64, _ node: inout NodeServices) {
+        guard node.now.nanoseconds / 1_000_000_000 % 5 == 0, node.supports(.trash) else { return }
+        let (trash, time) = (node.catalog.trash, node.wallTime)
+        guard !trash.isEmpty else { return }
+        if Self.isDiskLow(node) { empty(trash.filter({ storesContent(of: $0, node) }), .lowDisk, &node) }
+        empty(beyondFileLimit(trash, filesLeft: filesLeft, node), .fileLimit, &node)
+        guard node.groups.with(.catalog, { $0.isLeader }) == true else { return }
+        empty(trash.filter { $0.deletion.map { $0.expires <= time } ?? false }, .expired, &node)
+        empty(trash.suffix(max(0, node.catalog.filesystems.count - CatalogLimits.filesystems / 10 * 9)), .fullCatalog, &node)
+    }
+
+    /// With a bucket the disk is a cache. It runs low only while uploads fail, and the trash does not free it.
+    private static func isDiskLow(_ node: NodeServices) -> Bool {
+        guard !node.settings.hasBucket, let disk = node.swim.member(node.settings.id)?.facts else { return false }
+        return disk.freeBytes < min(disk.capacityBytes / 10, lowDiskBytes)
+    }
+
+    private static func storesContent(of record: FilesystemRecord, _ node: NodeServices) -> Bool {
+        record.kind == .volume ? record.policy.scope.stores(node.settings.region) : record.plan.contains(node.settings.id)
+    }
+
+    /// Call with the records that the catalog has just changed. A periodic round would keep recently written chunks for the grace
+    /// period, while writes fail.
+    static func collectIfLow(after changed: [FilesystemRecord], _ node: inout NodeServices) {
+        guard isDiskLow(node), changed.contains(where: { !$0.isStored && !$0.isEphemeral && storesContent(of: $0, node) }) else { return }
+        node.emit(.publish(.spaceNeeded))
+    }
+
+    /// The trash does not count toward the limit on files. It may use what the limit leaves, most recently deleted first.
+    private static func beyondFileLimit(_ trash: [FilesystemRecord], filesLeft: UInt64, _ node: NodeServices) -> [FilesystemRecord] {
+        var left = filesLeft
+        return trash.filter { record in
+            let files = node.groups.with(record.group) { max($0.inodes, 1) - 1 } ?? 0
+            guard files <= left else { return true }
+            left -= files
+            return false
+        }
+    }
+
+    private static func empty(_ records: [FilesystemRecord], _ reason: TrashDisposal.Reason, _ node: inout NodeServices) {
+        guard !records.isEmpty else { return }
+        let chosen = records.suffix(TrashDisposal.limit)
+        node.emit(
+            .publish(.emptyingTrash(names: chosen.prefix(20).map { node.subject(of: $0) }, count: chosen.count, because: reason.text)))
+        node.changeCatalog(.emptyTrash(TrashDisposal(chosen.map(\.id), asOf: node.catalog.appliedIndex, reason: reason)))
+    }
+
+    /// The catalog's leader ends the records of file systems that were deleted a while ago. A node that
+    /// was away all the time removes its replica when it hears of it.
+    static func purgeDeleted(_ node: inout NodeServices) {
+        guard node.now.nanoseconds / 1_000_000_000 % 5 == 0, node.groups.with(.catalog, { $0.isLeader }) == true else { return }
+        let time = node.wallTime
+        let due = node.catalog.filesystems.keys { record in
+            guard case .deleting(let at, _) = record.state else { return false }
+            return time.nanoseconds - at.nanoseconds >= node.settings.upkeep.purgeDelay.inNanoseconds
+        }
+        // A bounded number at a time.
+        for id in due.prefix(64) {
+            let command = CatalogCommand(at: node.wallTime, by: "node \(node.settings.id)", action: .purgeFilesystem(id))
+            node.propose(.catalog, command.xdrBytes, answering: .nobody)
+        }
+    }
+}

@@ -1,0 +1,64 @@
+import Catalog
+import Namespace
+import Primitives
+
+/// The periodic duties of leaders that end things: apps, tokens, abandoned uploads, old versions and the trash. All of them are proposals.
+enum Expiry {
+    /// Once a second at the catalog's leader: stops apps whose heartbeats have ceased, which deletes their ephemeral file systems.
+    static func expireApps(_ node: inout NodeServices) {
+        var running: [(key: AppID, seconds: UInt32)] = []
+        for (id, app) in node.catalog.apps where app.isRunning { running.append((key: id, seconds: app.leaseSeconds)) }
+        let expired = node.groups.update(.catalog) { $0.appLeases.advance(by: 1, leases: running) }
+        for id in expired ?? [] {
+            let command = CatalogCommand(at: node.wallTime, by: "node \(node.settings.id)", action: .stopApp(.id(id), .expired))
+            node.propose(.catalog, command.xdrBytes, answering: .nobody)
+        }
+    }
+
+    /// Forgets tokens whose retention has ended. The command `expire` also stops every app whose wall-clock lease ends by the command's
+    /// time. It is therefore dated before all of those, and proposed only while no unapplied entry could add an app.
+    static func forgetOldTokens(_ node: inout NodeServices) {
+        guard node.knowsCatalog else { return }
+        var time = node.wallTime.nanoseconds
+        for (_, app) in node.catalog.apps where app.isRunning { time = min(time, app.leaseExpiry.nanoseconds - 1) }
+        let cutoff = WallTime(nanoseconds: time)
+        guard node.catalog.hasTokensToForget(at: cutoff) else { return }
+        let command = CatalogCommand(at: cutoff, by: "node \(node.settings.id)", action: .expire)
+        node.propose(.catalog, command.xdrBytes, answering: .nobody)
+    }
+
+    /// Parts of commits that will never be published: their age is counted in ticks of the group's leader.
+    static func expireUploads(_ node: inout NodeServices) {
+        for id in node.groups.keys(where: { $0.tickAt != nil || $0.isLeader && $0.hasUploads }) {
+            guard node.groups.with(id, { $0.isLeader && $0.hasUploads }) == true else {
+                _ = node.groups.update(id) { $0.tickAt = nil }
+                continue
+            }
+            let tickAt = node.groups.with(id) { $0.tickAt } ?? nil
+            let isDue = tickAt.map { $0 <= node.now } ?? false
+            guard isDue || tickAt == nil else { continue }
+            let next = node.now + CommitUploads.tickPause
+            _ = node.groups.update(id) { $0.tickAt = next }
+            if isDue { node.propose(id, FilesCommand(stamp: nil, at: node.wallTime, body: .tick).xdrBytes, answering: .nobody) }
+        }
+    }
+
+    /// Seconds between a leader's checks for expired versions.
+    private static var expiryCheckSeconds: Int64 { 10 }
+
+    /// Runs every second. The leader drops the versions that exceed the age limit, which no commit does on an idle volume.
+    static func expireVersions(_ node: inout NodeServices) {
+        guard (node.now.nanoseconds / 1_000_000_000) % expiryCheckSeconds == 0, node.supports(.versionPruning) else { return }
+        for group in node.groups.keys(where: { $0.isLeader }) {
+            guard !node.requests.isFull, hasExpiredVersions(group, node) else { continue }
+            let command = NamespaceCommand(.pruneVersions(.configuredAge), context: CommandContext(time: node.wallTime))
+            node.proposeInBackground(.namespace(command), to: group, onlyAsLeader: true, within: .seconds(expiryCheckSeconds))
+        }
+    }
+
+    private static func hasExpiredVersions(_ group: GroupID, _ node: NodeServices) -> Bool {
+        guard let files = node.groups.with(group, { $0.machine.files }) ?? nil else { return false }
+        // Any command lets holds lapse.
+        return files.holds.hasLapsed(at: node.wallTime) || !files.namespace.versionsDropped(by: .configuredAge, at: node.wallTime).isEmpty
+    }
+}

@@ -1,0 +1,203 @@
+import Catalog
+import Membership
+import Placement
+import Primitives
+
+// Where replicas shall be. The leader of the catalog looks once a second, at a bounded rate, and gives a
+// group another plan where the one in force names a node that is dead for too long, that drains or was
+// removed, or where the nodes as they are allow a better one: a region without a replica, too few of
+// them. `ReplicaPlanner` keeps what it can, so nothing moves for the sake of order alone. A group that
+// is on its way to a plan gets another one only where that plan cannot be reached any more. A healthy
+// volume's votes move to regions that have been clearly nearer for 20 s.
+extension Rebalancer {
+    /// Groups looked at in a second.
+    private static let groupsPerPass = 512
+
+    mutating func planMoves(_ node: inout NodeServices) {
+        // An entry under way is no reason to forget since when nodes are lost, or to wait: the catalog of a large cluster is never
+        // quiet. A plan that was made from an older one is refused by its revision.
+        guard node.groups.with(.catalog, { $0.isLeader && $0.knowsCluster }) == true else {
+            planning.reset()
+            return
+        }
+        let state = node.catalog
+        planning.noteLost(among: state, node.swim, besides: node.settings.id, now: node.now)
+        let lost = planning.lost(for: node.settings.replicaGrace, now: node.now)
+        // Up to three regions all vote.
+        if state.regionTable.regions.count > 3, planning.distances.isDue(node.now) {
+            let sample = node.regionTable()
+            planning.distances.add(sample, now: node.now)
+        }
+        let outlook = Mover.Outlook(
+            applied: node.groups.with(.catalog) { $0.applied } ?? 0, lost: lost, absent: node.swim.absentMembers,
+            distancesSampled: planning.distances.sampled)
+        guard !planning.isQuiet(outlook) else { return }
+        let table = node.regionTable()
+        var left = node.settings.movesPerSecond
+        if let plan = state.catalogPlan, state.catalogSettledPlan > 0 {
+            let isSettled = state.catalogSettledPlan == state.catalogPlanRevision
+            let next = nextPlan(.catalog, plan, .volume, isSettled: isSettled, lost: lost, table, state, node)
+            if let next { change(.catalog, to: next, state.catalogPlanRevision, &left, &node) }
+        }
+        var looked = 0
+        var place = planning.cursor
+        for (id, _) in state.groupTable(after: planning.cursor) where left > 0 && looked < Self.groupsPerPass {
+            looked += 1
+            place = id
+            guard let record = state.filesystem(of: id), record.isStored, record.settledPlan > 0 else { continue }
+            guard !record.isSettled || mayHaveMajority(record.plan, outlook, node) else { continue }
+            let next = nextPlan(
+                id, record.plan, record.policy, writers: record.writers, isSettled: record.isSettled, lost: lost, table, state, node)
+            if let next = next ?? nearerPlan(record, table) { change(id, to: next, record.planRevision, &left, &node) }
+        }
+        let isWhole = looked < Self.groupsPerPass && left > 0
+        planning.endPass(stoppedAt: isWhole ? nil : place, hasMoved: left < node.settings.movesPerSecond, outlook)
+    }
+
+    /// The same replicas with the votes in nearer regions. Nil unless all replicas are up, and every recent sample gives that plan.
+    private func nearerPlan(_ record: FilesystemRecord, _ table: Catalog.RegionTable) -> ReplicaPlan? {
+        let (plan, samples) = (record.plan, planning.distances.steady)
+        guard plan.purpose == .volume, record.isSettled, samples.first?.regions == table.regions,
+            plan.replicas.allSatisfy({ table.node($0.node).map { $0.isAlive && $0.acceptsData } ?? false })
+        else { return nil }
+        func planned(_ sample: Catalog.RegionTable) -> ReplicaPlan? {
+            guard plan.regions.allSatisfy({ sample.link(record.leaderRegion, $0) != .unknown }) else { return nil }
+            var planner = ReplicaPlanner(
+                group: record.group, purpose: .volume, policy: record.policy, table: sample.replacingNodes(table.nodes), keeping: plan,
+                writers: record.writers)
+            planner.followsDistance = true
+            return try? planner.plan(home: plan.home)
+        }
+        guard let next = planned(table), next.voterRegions != plan.voterRegions, next.voters.count == plan.voters.count,
+            next.replicas.map(\.node).sorted() == plan.replicas.map(\.node).sorted(), samples.allSatisfy({ planned($0) == next })
+        else { return nil }
+        return next
+    }
+
+    /// A group without a majority cannot move. Its plan must then keep naming its voters, which is how other nodes know that it is
+    /// unavailable or lost. A node that was removed by force counts until it exits.
+    private func mayHaveMajority(_ plan: ReplicaPlan, _ outlook: Mover.Outlook, _ node: NodeServices) -> Bool {
+        let up = plan.voters.map(\.node).count { peer in
+            if node.directory[peer]?.state == .removed { return node.swim.isPresent(peer) }
+            return !outlook.lost.contains(peer) && !outlook.absent.contains(peer)
+        }
+        return up >= plan.majority
+    }
+
+    private func change(_ group: GroupID, to plan: ReplicaPlan, _ revision: UInt64, _ left: inout Int, _ node: inout NodeServices) {
+        left -= 1
+        let command = CatalogCommand(
+            at: node.wallTime, by: "node \(node.settings.id)", action: .changePlacement(group, plan, expectedRevision: revision))
+        node.propose(.catalog, command.xdrBytes, answering: .nobody)
+    }
+
+    /// The plan that a group shall have instead of `plan`; nil where that one is right, or must be reached
+    /// first, or where there is none that is as safe.
+    func nextPlan(
+        _ group: GroupID, _ plan: ReplicaPlan, _ policy: ReplicationPolicy, writers: RegionID? = nil, isSettled: Bool, lost: [NodeID],
+        _ table: Catalog.RegionTable, _ state: CatalogState, _ node: NodeServices
+    ) -> ReplicaPlan? {
+        var policy = policy
+        if node.settings.mutant == .plansIgnoreRegions { policy.scope = .everywhere }
+        func isBad(_ peer: NodeID) -> Bool { lost.contains(peer) || state.nodes[peer]?.state != .active }
+        // A recovery can leave the votes in regions that are not to store the volume.
+        let misplaced = plan.voters.filter { !policy.scope.stores($0.region) }.map(\.node)
+        let bad = plan.voters.map(\.node).filter { isBad($0) || misplaced.contains($0) }
+        // The catalog's learners are all nodes, whatever their state.
+        let badLearners = group == .catalog ? [] : plan.learners.map(\.node).filter(isBad)
+        guard isSettled || !bad.isEmpty || !badLearners.isEmpty else { return nil }
+        // Voters that nobody can stand in for are kept, as few as possible: a group never gets fewer voters,
+        // or voters in fewer regions, because nodes are lost or drain. Those that were removed or replaced are gone.
+        let keepable = bad.filter { peer in
+            !misplaced.contains(peer) && state.nodes[peer].map { $0.state != .removed && !Self.isReplaced($0, table, state) } ?? false
+        }
+        // The home moves once its last node is removed. A network file system has nowhere to go.
+        let homes = plan.purpose == .nfs ? [] : table.regions.filter(policy.scope.stores)
+        let home = homes.contains(plan.home) ? plan.home : plan.voterRegions.first(where: homes.contains) ?? homes.first ?? plan.home
+        for staying in Self.choices(of: keepable) {
+            let avoided = lost.filter { !staying.contains($0) }
+            let planner = ReplicaPlanner(
+                group: group, purpose: plan.purpose, policy: policy,
+                table: table.accepting(staying, trusting: plan.replicas.map(\.node).filter { !lost.contains($0) }), keeping: plan,
+                avoiding: avoided, writers: writers)
+            guard var next = try? planner.plan(home: home) else { continue }
+            next = group == .catalog ? next.learning(all: table) : next.keepingLost(avoided, of: plan, table)
+            guard isSafe(next, instead: plan, without: bad.filter { !keepable.contains($0) }) else { continue }
+            return next == plan ? nil : next
+        }
+        return nil
+    }
+
+    /// Whether a node drains, and its region has as many live nodes without it as the region began with.
+    /// A replacement that joined before the drain became one more voter, so the group must lose one to return to its former size.
+    private static func isReplaced(_ node: NodeRecord, _ table: Catalog.RegionTable, _ state: CatalogState) -> Bool {
+        guard node.state == .draining, let since = state.regions[node.region]?.since else { return false }
+        let founders = state.nodes.values.count { $0.region == node.region && $0.joined == since }
+        return table.nodes(in: node.region).count(where: { $0.acceptsData && $0.isAlive }) >= max(founders, 1)
+    }
+
+    /// Some of these, few first: where one of two can be replaced, that may be either. A group has a handful of voters.
+    private static func choices(of nodes: [NodeID]) -> [[NodeID]] {
+        let masks = (0..<(1 << min(nodes.count, 8))).sorted { ($0.nonzeroBitCount, $0) < ($1.nonzeroBitCount, $1) }
+        return masks.map { mask in nodes.indices.filter { mask >> $0 & 1 == 1 }.map { nodes[$0] } }
+    }
+
+    private func isSafe(_ next: ReplicaPlan, instead old: ReplicaPlan, without gone: [NodeID]) -> Bool {
+        let left = old.voters.filter { !gone.contains($0.node) }
+        let regions = ReplicaPlan(purpose: old.purpose, home: old.home, voters: left, learners: []).voterRegions
+        // No plan has four voters, and three tolerate as many failures.
+        func needed(_ count: Int) -> Int { count == 4 ? 3 : count }
+        return next.voters.count >= needed(left.count) && next.voterRegions.count >= needed(regions.count) && !next.voters.isEmpty
+    }
+
+    /// Once a second: forgets, and proposes where the leader shall be.
+    func followWriters(_ node: inout NodeServices) {
+        for id in node.writerTallies.writtenVolumes {
+            let isLeader = node.groups.with(id) { $0.isLeader } ?? false
+            guard node.writerTallies.ageWriters(of: id, isLeader: isLeader, now: node.now) else { continue }
+            guard let record = node.catalog.filesystem(of: id), record.isActive else { continue }
+            // A majority at home commits without a wide-area round trip: from elsewhere the one to there is all that
+            // there is to pay, wherever the leader is.
+            guard record.plan.voters.count(where: { $0.region == record.region }) * 2 <= record.plan.voters.count else { continue }
+            if let better = node.writerTallies.betterLeaderRegion(for: record, now: node.now) {
+                node.changeCatalog(.noteWriters(id, better))
+            }
+        }
+    }
+}
+
+extension ReplicaPlan {
+    /// The same voters, and every other node a learner.
+    func learning(all table: Catalog.RegionTable) -> ReplicaPlan {
+        let others = table.nodes.filter { !isVoter($0.id) }.map { Replica(node: $0.id, region: $0.region) }
+        return ReplicaPlan(purpose: purpose, home: home, voters: voters, learners: others)
+    }
+}
+
+extension ReplicaPlan {
+    /// The same, with learners on lost nodes that nobody stands in for: to drop them would gain nothing, and
+    /// cost a copy of everything when they come back.
+    func keepingLost(_ lost: [NodeID], of old: ReplicaPlan, _ table: Catalog.RegionTable) -> ReplicaPlan {
+        var kept = learners
+        for replica in old.learners where lost.contains(replica.node) && !contains(replica.node) {
+            guard table.node(replica.node)?.acceptsData ?? false else { continue }
+            let before = old.replicas.count { $0.region == replica.region }
+            let now = (voters + kept).count { $0.region == replica.region }
+            if now < before { kept.append(replica) }
+        }
+        return ReplicaPlan(purpose: purpose, home: home, voters: voters, learners: kept)
+    }
+}
+
+extension Catalog.RegionTable {
+    /// The same nodes, of which some may be given data although they drain, and others count as alive:
+    /// those that are away for a moment.
+    func accepting(_ staying: [NodeID], trusting known: [NodeID]) -> Catalog.RegionTable {
+        replacingNodes(
+            nodes.map { node in
+                Node(
+                    id: node.id, region: node.region, weight: node.weight, acceptsData: node.acceptsData || staying.contains(node.id),
+                    isAlive: node.isAlive || known.contains(node.id), zone: node.zone)
+            })
+    }
+}

@@ -1,0 +1,78 @@
+import Consensus
+package import FileAPI
+package import FileServer
+import Namespace
+import Primitives
+
+/// An operation's answer that needs nobody else.
+package enum LocalAnswer: Hashable, Sendable {
+    case value(FileValue)
+    /// What a read from this offset gives, as far as the data plane has it in memory.
+    case content(ReadContent, offset: UInt64)
+}
+
+// What the leader of a network file system can say at once to a front end beside it: under its lease it asks nobody. Such an operation is no
+// request and no compound of the node to itself.
+extension RemoteFileClient {
+    func localAnswer(_ operation: FileOperation, for client: UInt64?, in id: SessionID, now: Instant, _ node: NodeServices) -> LocalAnswer?
+    {
+        switch operation {
+        case .stat(let path, _) where path.components.isEmpty:
+            guard let tree = leasedTree(of: id, now: now, { [.getAttributes(path.base)] }, for: client, node) else { return nil }
+            return (try? tree.file(path.base)).map { .value(.attributes($0)) }
+        case .lookup(let path, .nothing):
+            guard path.components.count == 1, let name = path.components.first, name.count <= 255,
+                let tree = leasedTree(
+                    of: id, now: now, { [.getAttributes(path.base), .lookup(directory: path.base, name: name)] }, for: client, node),
+                let directory = try? tree.file(path.base)
+            else { return nil }
+            do throws(FileFailure) {
+                return .value(.found(FoundName(directory: directory, object: try tree.child(name, of: path.base))))
+            } catch {
+                return error.code == .notFound ? .value(.found(FoundName(directory: directory, object: nil))) : nil
+            }
+        case .read(let handle, let offset, let length):
+            guard length <= NFSWindows.transfer * 4, let inode = settledFile(handle, in: id),
+                let tree = leasedTree(of: id, now: now, { [.read(inode, offset: offset, length: length)] }, for: client, node)
+            else { return nil }
+            return (try? tree.content(of: inode, offset: offset, length: length)).map { .content($0, offset: offset) }
+        default: return nil
+        }
+    }
+
+    /// The file of a handle through which nothing was written that the leader does not have.
+    private func settledFile(_ handle: HandleID, in id: SessionID) -> InodeID? {
+        let found = clients.with(id) { client in
+            client.handles.with(handle) { open -> InodeID? in
+                let isSettled = !open.isFlushing && open.writes == 0 && open.held == nil && open.writesInFlight == 0
+                return isSettled && !open.replaces ? open.inode : nil
+            }
+        }
+        return found.flatMap { $0 }.flatMap { $0 }
+    }
+
+    /// The newest tree of the session's file system, where this node may read it without asking, and no delegation is in the way of what is
+    /// asked.
+    private func leasedTree(of id: SessionID, now: Instant, _ requests: () -> [FileRequest], for client: UInt64?, _ node: NodeServices)
+        -> NamespaceTree?
+    {
+        let found = node.sessions.with(id) { session -> (filesystem: FilesystemID, group: GroupID)? in
+            guard session.filesystem.kind == .nfs, !session.isSuspended, session.options.asksOnce, session.options.attributeCache == .zero,
+                !session.options.tellsWaits, session.options.version == nil
+            else { return nil }
+            return (session.filesystem, session.group)
+        }
+        guard let (filesystem, group) = found ?? nil,
+            node.group(of: filesystem) == group, !node.isClone(filesystem),
+            let index = node.raft.leaseIndex(of: group, now: now),
+            let replica = node.groups.with(group, { (isLeader: $0.isLeader, applied: $0.applied, machine: $0.boxedMachine) }),
+            replica.isLeader, replica.applied >= index
+        else { return nil }
+        if replica.machine.value.files?.delegations.isEmpty == false {
+
+            let asked = (client.map { [.asClient($0)] } ?? []) + requests()
+            guard replica.machine.value.files?.delegated(inTheWayOf: asked) == nil else { return nil }
+        }
+        return replica.machine.value.files?.namespace.tree
+    }
+}

@@ -1,0 +1,120 @@
+import Catalog
+import Consensus
+import FileAPI
+import Membership
+import Primitives
+
+/// Decides whether this node's replica of a volume is current enough for a new session, and catches it up if a leader can be reached.
+///
+/// A replica that has missed commits cannot catch up while its region is cut off. Its neighbours in the region may have served those
+/// versions, so it leaves new readers to them.
+enum ReplicaFreshness {
+    /// How long after its start a node waits for its neighbours' first reports.
+    private static var reportTimeout: Duration { .seconds(3) }
+
+    private static func neighbours(in group: GroupID, _ node: NodeServices) -> [NodeID] {
+        node.withRecord(of: group) {
+            $0.plan.replicas.filter { $0.region == node.settings.region && $0.node != node.settings.id }.map(\.node)
+        } ?? []
+    }
+
+    /// The live replicas of this region that have applied a newer version than this one.
+    static func neighbours(aheadIn group: GroupID, _ node: NodeServices) -> [NodeID] {
+        neighbours(in: group, node).filter { peer in
+            node.swim.member(peer)?.status == .alive
+                && node.groups.with(group) { $0.lag.reports[peer]?.applied ?? VersionID(0) > $0.version ?? VersionID(0) } == true
+        }
+    }
+
+    /// The nodes to which this one forwards requests for a volume, although it has a replica.
+    static func substitutes(for volume: FilesystemID, _ node: NodeServices) -> [NodeID] {
+        guard let group = node.group(of: volume), node.raft.leader(of: group) == nil else { return [] }
+        return neighbours(aheadIn: group, node)
+    }
+
+    private static func awaitNeighbours(in group: GroupID, _ node: inout NodeServices, _ progress: inout RequestProgress) throws(Interrupt)
+    {
+        let (end, timer) = (node.clock.startedAt + reportTimeout, Step(.wait, 1, in: .catchUp))
+        guard node.now < end,
+            neighbours(in: group, node).contains(where: { peer in node.groups.with(group) { $0.lag.reports[peer] == nil } == true })
+        else { return }
+        node.requests.startTimer(timer, until: end, &progress)
+        if !progress.hasEnded(timer) { throw .waiting }
+    }
+
+    /// Precedes the opening of a volume session.
+    static func catchUpIfNeeded(
+        _ volume: FilesystemID, _ options: SessionOptions, _ node: inout NodeServices, _ progress: inout RequestProgress
+    ) throws(Interrupt) {
+        guard let group = node.group(of: volume), node.groups.contains(group) else { return }
+        // The replica of a new clone looks unfinished until it has caught up.
+        let wantsLatest =
+            options.catchesUp || node.groups.with(group) { $0.version } == VersionID(0) || !substitutes(for: volume, node).isEmpty
+        guard options.version == nil && (wantsLatest || isReplacedReplica(of: group, node)) || isNewReplica(of: group, node) else { return }
+        let isConfirmed = try catchUp(group, &node, &progress)
+        progress.session.endCatchUp(isConfirmed: isConfirmed)
+    }
+
+    /// Whether this replica has yet to apply the entry that added it. Until then it has only the beginning of the volume's history.
+    private static func isNewReplica(of group: GroupID, _ node: NodeServices) -> Bool {
+        node.groups.with(group) { !$0.lag.joinedAt.contains(node.settings.id) } == true
+            && node.withRecord(of: group) { $0.plan.contains(node.settings.id) } == true
+    }
+
+    /// Whether the plan has dropped this replica, and it has heard from no other since the node started. It may be arbitrarily old.
+    static func isReplacedReplica(of group: GroupID, _ node: NodeServices) -> Bool {
+        node.isLeaving(group) && node.groups.with(group) { $0.lag.reports.isEmpty } == true
+    }
+
+    /// Whether a session can begin without a leader: the replica is not new, and does not look empty only because it lags.
+    static func servesWithoutLeader(_ group: GroupID, _ node: NodeServices) -> Bool {
+        let seemsEmpty = node.groups.with(group) { hosted in
+            hosted.version == VersionID(0)
+                && (hosted.applied < max(1, node.raft.lastIndex(of: group) ?? 0)
+                    || hosted.lag.reports.values.contains { $0.applied > VersionID(0) })
+        }
+        return seemsEmpty == false && !isNewReplica(of: group, node) || node.settings.mutant == .newReplicaServed
+    }
+
+    /// The version that a session would begin with if no leader answered; nil if it would be refused.
+    static func versionWithoutLeader(of volume: FilesystemID, _ node: NodeServices) -> VersionID? {
+        guard let record = node.catalogRecord(volume), record.isActive, record.policy.scope.admits(node.settings.region),
+            servesWithoutLeader(record.group, node), neighbours(aheadIn: record.group, node).isEmpty,
+            !isReplacedReplica(of: record.group, node),
+            let version = ReplicationLag.readableVersion(of: record.group, node)
+        else { return nil }
+        return record.options.origin == nil || version > VersionID(0) ? version : nil
+    }
+
+    /// A new session sees the latest version: the leader is asked which that is. Where it does not
+    /// answer within five seconds the session begins with what this region has whole, as a region that is cut
+    /// off must. False in that case.
+    private static func catchUp(_ group: GroupID, _ node: inout NodeServices, _ progress: inout RequestProgress) throws(Interrupt) -> Bool {
+        if isCutOff(from: group, node) {
+            try awaitNeighbours(in: group, &node, &progress)
+            return false
+        }
+        let limit = Step(.wait, in: .catchUp)
+        node.requests.startTimer(limit, until: node.now + .seconds(5), &progress)
+        do throws(Interrupt) {
+            let index = try node.readIndexWithRetry(group, &progress)
+            try node.waitApplied(group, index, Step(.applied, 1), &progress)
+            return true
+        } catch {
+            // A replica that is applying a large commit is busy, not cut off.
+            if case .waiting = error, !progress.hasEnded(limit) || node.groupHost.applying.contains(group) { throw .waiting }
+            return false
+        }
+    }
+
+    /// Nobody can lead the group as far as this node knows: no leader is heard, and too few of its voters are
+    /// alive. Then there is nothing to wait for.
+    private static func isCutOff(from group: GroupID, _ node: NodeServices) -> Bool {
+        guard let status = node.raft.status(group), status.leader == nil, let voters = node.catalog.filesystem(of: group)?.plan.voters
+        else {
+            return false
+        }
+        let alive = voters.count { $0.node == node.settings.id || node.swim.member($0.node)?.status == .alive }
+        return alive <= voters.count / 2
+    }
+}

@@ -1,0 +1,225 @@
+import Catalog
+import FileAPI
+import Membership
+import Primitives
+
+// Requests to the leader of a group, wherever it is: found, followed when it moves, sent again
+// when its node is lost; and answers to those of others.
+extension NodeServices {
+    /// Sends a call and resolves `token` with its answer. `fixed` names the one node to be asked.
+    mutating func call(_ group: GroupID, _ body: OutgoingCall.Body, fixed: NodeID? = nil, token: WaitToken) {
+        let entry = OutgoingCall(
+            group: group, body: body, token: token, deadline: requests.current.deadline, fixed: fixed, isTold: requests.current.isTimed,
+            due: now)
+        guard calls.add(entry) else {
+            let failure = FileFailure(
+                .overloaded, operation: "call", object: "group \(group)", cause: "too many calls in flight", hint: "try again")
+            requests.resolveLater(token, .failed(failure))
+            return
+        }
+    }
+
+    /// Sends the calls that were just made; kept apart because a step has no effects at hand.
+    mutating func flushCalls() {
+        while calls.hasUnsent {
+            for id in calls.takeUnsent() { transmit(id) }
+        }
+    }
+
+    /// Whom to ask: the leader as far as known, else the voters in turn.
+    private func destination(of call: OutgoingCall) -> NodeID? {
+        if let fixed = call.fixed { return fixed }
+        if let known = groups.with(call.group, { $0.leader }) {
+            if let known { return known }
+        } else if let hint = calls.leaderHint(call.group) {
+            return hint
+        }
+        let voters = knownVoters(of: call.group)
+        guard !voters.isEmpty else { return nil }
+        return voters[call.attempts % voters.count]
+    }
+
+    private mutating func transmit(_ id: CallID) {
+        // The sweep that removes an overdue call may not have run yet.
+        guard var call = calls.pending[id], now < call.deadline else { return }
+        call.attempts += 1
+        guard let destination = self.destination(of: call) else {
+            call.due = now + .milliseconds(50)
+            calls.recordAttempt(id, call)
+            return
+        }
+        if call.attempts > 1 { counters.callRetries += 1 }
+        call.destination = destination
+        call.sentAt = now
+        call.due = now + answerTimeout(destination, call)
+        if destination == settings.id {
+            calls.recordAttempt(id, call)
+            serveLocally(id, call)
+            return
+        }
+        let body: Call
+        var attachment: Payload?
+        var isTold = call.isTold
+        switch call.body {
+        case .propose(let envelope): body = .propose(call.group, envelope: envelope)
+        case .awaitApplied(let index): (body, isTold) = (.awaitApplied(call.group, index: index), false)
+        case .bring(let chunks): (body, isTold) = (.bring(call.group, chunks), false)
+        case .content(let request): (body, isTold) = (.content(call.group, request), false)
+        case .clone(let order): (body, isTold) = (.clone(order), false)
+        case .compound(let compound, let stamp, let payload):
+            body = .compound(compound, stamp)
+            attachment = payload
+        }
+        isTold = isTold && supportsTiming(destination)
+        var message: Message = isTold ? .tellingCall(id, body) : .call(id, body)
+        if call.isChange, speaks(Message.expiryVersion, with: destination) {
+            message = .expiringCall(id, body, expiry: call.expiry(at: destination, now: now, civil: wallTime), isTimed: isTold)
+        }
+        if isWideArea(destination) {
+            call.sentBytes += UInt64(message.xdrBytes.count) + UInt64(attachment?.length ?? 0)
+        }
+        calls.recordAttempt(id, call)
+        emit(.send(to: destination, attachment == nil ? .control : .bulk, message, attachment: attachment?.buffer))
+    }
+
+    /// Whether that node and this one know the messages that ask where the time went and tell it. An older program could not read them.
+    func supportsTiming(_ peer: NodeID) -> Bool { speaks(Message.tellingVersion, with: peer) }
+
+    /// Whether that node is known to speak that version of the wire, and this one does.
+    func speaks(_ version: UInt32, with peer: NodeID) -> Bool {
+        [settings.id, peer].allSatisfy { swim.member($0).map { $0.facts.wireVersion >= version } ?? false }
+    }
+
+    /// How long an answer may take before the call is sent again though nobody knows of another leader (`queryLeaders`):
+    /// generous, because sending bytes again over a slow link makes it slower.
+    private func answerTimeout(_ destination: NodeID, _ call: OutgoingCall) -> Duration {
+        let roundTrip = swim.roundTrip(to: destination)?.median ?? .milliseconds(300)
+        switch call.body {
+        case .propose: return .milliseconds(1_500) + roundTrip * 4
+        // A commit may wait for a relayed push. A duplicate joins the transfers of the first call.
+        case .bring where supports(.spreadContent): return .seconds(1 << min(call.attempts, 6)) + roundTrip * 4
+        case .awaitApplied, .bring, .content: return .seconds(60)
+        case .clone: return .seconds(600)
+        case .compound: return .seconds(5) + roundTrip * 8
+        }
+    }
+
+    /// Sends what is due again, and gives up what nobody waits for any more.
+    mutating func resendDueCalls() {
+        for (id, call) in calls.pending {
+            if call.deadline <= now {
+                calls.remove(id)
+            } else if call.due <= now {
+                if call.fixed == nil, let asked = call.destination { calls.doubtLeader(asked, of: call.group) }
+                transmit(id)
+            }
+        }
+        queryLeaders()
+        incoming.expireWaits(now: now)
+    }
+
+    mutating func fail(_ failure: FileFailure, callsWhere isChosen: (OutgoingCall) -> Bool) {
+        for (id, call) in calls.pending where isChosen(call) {
+            calls.remove(id)
+            resolve(call.token, .failed(failure))
+        }
+    }
+
+    /// Call when a connection to or from the peer opens: until then, calls or their answers were dropped.
+    mutating func resendCalls(to peer: NodeID) { calls.resend(to: peer, withTransfers: supports(.spreadContent)) }
+
+    // MARK: Answers to our calls
+
+    /// `told` is where its time went, where the node that answers was asked for that and knows the question.
+    mutating func received(_ answer: Answer, to id: CallID, from: NodeID, attachment: Payload?, told: [TimePart]? = nil) {
+        if calls.acceptQueryAnswer(id, answer, now: now) { return }
+        guard let call = calls.pending[id], call.destination == from || call.fixed == nil else {
+            if let attachment { emit(.dropBuffer(attachment.buffer)) }
+            return
+        }
+        switch answer {
+        case .notLeader(let leader):
+            guard call.fixed == nil else {
+                calls.remove(id)
+                resolve(
+                    call.token,
+                    .failed(FileFailure(.unavailable, operation: "call", object: "group \(call.group)", cause: "\(from) is not the leader"))
+                )
+                return
+            }
+            if calls.refused(id, by: from, leader: leader, now: now) { transmit(id) }
+            return
+        case .expired(let time): return calls.expired(id, at: from, time: time, now: now)
+        case .compound, .applied, .done, .lacking, .gathered, .references, .failed: break
+        }
+        calls.remove(id)
+        if !groups.contains(call.group), from != settings.id { calls.noteLeader(from, of: call.group) }
+        var cost = OperationCost()
+        if isWideArea(from) {
+            cost.wideAreaRoundTrips = 1
+            cost.wideAreaBytes = call.sentBytes + UInt64(Message.answer(id, answer).xdrBytes.count) + UInt64(attachment?.length ?? 0)
+        }
+        let wait = call.isTold ? endedWait(call, told: told, by: from) : nil
+        switch answer {
+        case .compound(let results):
+            if !resolve(call.token, .results(results, attachment), cost: cost, wait: wait), let attachment {
+                emit(.dropBuffer(attachment.buffer))
+            }
+        case .applied(let index, let result): resolve(call.token, .applied(index: index, result: result), cost: cost, wait: wait)
+        case .done: resolve(call.token, .done, cost: cost, wait: wait)
+        case .gathered(let bytes): resolve(call.token, .computed(bytes), cost: cost, wait: wait)
+        case .references(let page): resolve(call.token, .computed(page), cost: cost, wait: wait)
+        case .lacking(let chunks): resolve(call.token, .missing(chunks), cost: cost, wait: wait)
+        case .failed(let failure): resolve(call.token, .failed(failure), cost: cost, wait: wait)
+        case .notLeader, .expired: break
+        }
+    }
+
+    /// How long a node that leads may be silent before it is asked about, beside three round trips to it.
+    private static var silenceMin: Duration { .milliseconds(250) }
+
+    /// Looks for calls without an answer and asks a voter of each group, in turn, who leads it.
+    private mutating func queryLeaders() {
+        var silent = OrderedTable<GroupID, NodeID>()
+        for (_, call) in calls.pending where isOverdue(call) {
+            if let destination = call.destination { silent[call.group] = destination }
+        }
+        calls.endQueries(except: silent)
+        for (group, node) in silent { query(group, node) }
+    }
+
+    /// Replicas hear of a new leader by themselves (`CallTable.leaderElected`). A member that others do not reach either is asked
+    /// about at once.
+    private func isOverdue(_ call: OutgoingCall) -> Bool {
+        guard call.fixed == nil, let destination = call.destination, destination != settings.id, !groups.contains(call.group) else {
+            return false
+        }
+        guard swim.member(destination)?.status == .alive else { return true }
+        // A server that waits to be told of recalls has its answer when there are some.
+        if call.isPatient { return call.sentAt + .seconds(5) <= now }
+        return call.sentAt + Self.silenceMin + (swim.roundTrip(to: destination)?.median ?? .milliseconds(300)) * 3 <= now
+    }
+
+    private mutating func query(_ group: GroupID, _ silent: NodeID) {
+        guard let attempts = calls.attemptsOfDueQuery(group, now: now) else { return }
+        let voters = knownVoters(of: group).filter { $0 != silent && $0 != settings.id }
+        let living = voters.filter { swim.member($0)?.status == .alive }
+        let asked = living.isEmpty ? voters : living
+        guard !asked.isEmpty else { return }
+        let voter = asked[attempts % asked.count]
+        let roundTrip = swim.roundTrip(to: voter)?.median ?? .milliseconds(300)
+        let id = calls.beginQuery(group, silent: silent, roundTrip: roundTrip, now: now)
+        counters.leaderQueries += 1
+        emit(.send(to: voter, .control, .call(id, .leader(group)), attachment: nil))
+    }
+
+    /// A node that is gone brings nothing: the round goes on without waiting for it.
+    mutating func failTransfers(to node: NodeID) {
+        fail(FileFailure(.unavailable, operation: "copy", object: "chunks to \(node)", cause: "the node is gone")) { call in
+            switch call.body {
+            case .bring, .content: call.fixed == node
+            default: false
+            }
+        }
+    }
+}

@@ -1,0 +1,167 @@
+import Catalog
+import Consensus
+import FileAPI
+import Membership
+import Placement
+import Primitives
+
+// How much a file system can still take, as far as this node has heard of the others' disks.
+extension NodeServices {
+    func withFreeSpace(_ statistics: FilesystemStatistics, of group: GroupID) -> FilesystemStatistics {
+        let disks = placement(of: group)?.room { node in
+            guard let facts = swim.member(node)?.facts, facts.capacityBytes > 0 else { return nil }
+            return facts.freeBytes
+        }
+        var statistics = statistics
+        statistics.freeBytes = [disks, statistics.unusedQuota].compactMap(\.self).min()
+        return statistics
+    }
+
+    /// By one reference: whoever asks it copies neither the group nor the catalog, which have dozens of tables.
+    private var catalogMachine: Boxed<GroupMachine>? { groups.with(.catalog) { $0.boxedMachine } }
+
+    var catalog: CatalogState {
+        _read { if let machine = catalogMachine { yield machine.value.catalog } else { yield CatalogState() } }
+    }
+
+    /// Whether the cluster has its identity.
+    var knowsCluster: Bool { groups.with(.catalog) { $0.knowsCluster } ?? false }
+
+    func catalogRecord(_ id: FilesystemID) -> FilesystemRecord? { catalogMachine?.value.catalog.filesystems[id] }
+
+    /// Of which plan this node knows; it counts from 1.
+    func planRevision(of id: FilesystemID) -> UInt64? {
+        catalogMachine?.value.catalog.filesystems.with(id) { $0.planRevision }
+    }
+
+    func group(of filesystem: FilesystemID) -> GroupID? { catalogMachine?.value.catalog.filesystems.with(filesystem) { $0.group } }
+
+    /// It was made from another one, and has nothing until that is copied.
+    func isClone(_ filesystem: FilesystemID) -> Bool {
+        catalogMachine?.value.catalog.filesystems.with(filesystem) { $0.options.origin != nil } ?? false
+    }
+
+    /// What `body` makes of a group's record in the catalog where it lies; nil where there is none.
+    func withRecord<Result>(of group: GroupID, _ body: (FilesystemRecord) -> Result) -> Result? {
+        guard let machine = catalogMachine else { return nil }
+        return machine.value.catalog.with(group, body)
+    }
+
+    func knownVoters(of group: GroupID) -> [NodeID] {
+        let planned = withRecord(of: group) { $0.plan.voters.map(\.node) } ?? []
+        let known = (groups.with(group) { $0.configuration.voters } ?? []).filter { !planned.contains($0) }
+        guard planned.isEmpty, known.isEmpty, group == .catalog else { return planned + known }
+        // A node that has just joined: any member knows who leads the catalog.
+        return swim.members.filter { $0.status.isPresent && $0.id != settings.id }.map(\.id)
+    }
+
+    /// Who there is, and who answers.
+    private func nodeTable() -> Catalog.RegionTable {
+        var table =
+            knowsCluster
+            ? catalog.regionTable
+            : Catalog.RegionTable(
+                nodes: cluster.founders.enumerated().map {
+                    Catalog.RegionTable.Node(id: NodeID(UInt64($0.offset) + 1), region: $0.element.region)
+                })
+        for member in swim.absentMembers { table.setAlive(member, false) }
+        return table
+    }
+
+    /// The same with round trips as measured; until measured, as unknown. With `home` only those from there: placement goes by no others.
+    func regionTable(from home: RegionID? = nil) -> Catalog.RegionTable {
+        var table = nodeTable()
+        for (position, a) in table.regions.enumerated() {
+            for b in table.regions[position...] where home == nil || a == home || b == home {
+                if let measured = swim.rtt(from: a, to: b) { table.setLink(a, b, Catalog.RegionLink(roundTrip: measured)) }
+            }
+        }
+        return table
+    }
+
+    /// The chunks of a group's file system that placement wants on this node.
+    func targets(of group: GroupID) -> ChunkTargets? {
+        withRecord(of: group) { ChunkTargets(of: settings.id, plan: $0.plan, policy: $0.policy, table: nodeTable()) }
+    }
+
+    /// The same on every node, because it is made of the founders alone.
+    func catalogPlan() -> ReplicaPlan {
+        let table = Catalog.RegionTable(
+            nodes: cluster.founders.enumerated().map {
+                Catalog.RegionTable.Node(id: NodeID(UInt64($0.offset) + 1), region: $0.element.region)
+            })
+        let planner = ReplicaPlanner(group: .catalog, purpose: .catalog, policy: .volume, table: table)
+        guard let plan = try? planner.plan(home: cluster.founders.first?.region) else {
+            preconditionFailure("no replicas of the catalog can be planned with \(cluster.founders.count) founders")
+        }
+        return plan
+    }
+
+    /// The cluster's feature level as applied here. It may lag behind the leader's, which only delays the use of a feature.
+    var featureLevel: FeatureLevel { catalogMachine?.value.catalog.featureLevel ?? FeatureLevel.baseline }
+
+    /// Whether every node can apply the commands of `level`.
+    func supports(_ level: FeatureLevel) -> Bool { featureLevel >= level }
+
+    /// The error for an operation that needs a higher feature level than the cluster has. It names the nodes to upgrade.
+    func unsupported(_ level: FeatureLevel, operation: String, object: String) -> FileFailure {
+        let older: [String] = catalog.nodes.values.filter { $0.state != .removed && $0.featureLevel < level }.map(\.name)
+        var names = older.isEmpty ? "a node" : older.prefix(8).joined(separator: ", ")
+        if older.count > 8 { names += " and \(older.count - 8) more" }
+        let verb = older.count > 1 ? "run" : "runs"
+
+        return FileFailure(
+            .notSupported, operation: operation, object: object,
+            cause: "it needs feature level \(level), and \(names) \(verb) an older version", hint: "upgrade every node")
+    }
+
+    func refusalOfRegion(_ group: GroupID, _ operation: String) -> FileFailure {
+        .outsideRegions(
+            operation, volume: withRecord(of: group) { $0.label } ?? "\(group)", allowed: scope(of: group).names, from: settings.region)
+    }
+
+    /// Whether the volume's replicas have left the node's region. No fill would copy the chunks of a later commit from there.
+    func hasLeft(_ node: NodeID, _ group: GroupID) -> Bool {
+        guard let region = self.region(of: node) else { return false }
+        let isOutside = withRecord(of: group) { !$0.policy.scope.admits(region) && ($0.isSettled || !$0.policy.scope.mayHold(region)) }
+        guard isOutside == true else { return false }
+        // A clone gets its tree from the source's leader, which may be in any of the source's regions.
+        return withRecord(of: group) { $0.options.origin == nil } == true || volumeProgress(of: group)?.applied != VersionID(0)
+    }
+
+    func placement(of group: GroupID) -> ChunkPlacement? {
+        withRecord(of: group) { record in
+            ChunkPlacement(plan: record.plan, policy: record.policy, table: regionTable(from: record.plan.home))
+        }
+    }
+
+    func layout(of group: GroupID) -> Placement.Layout {
+        Placement.Layout(plan: withRecord(of: group) { $0.planRevision } ?? 0, nodes: catalog.nodesRevision)
+    }
+
+    /// Whether the catalog lists this founder without a directory, because its first leader had not heard from it. The catalog would then
+    /// admit an empty directory in this one's place, so no replica of a file system may vote or acknowledge here yet.
+    var isUnbound: Bool { (settings.introduction?.store ?? 0) != 0 && directory.with(settings.id) { $0.store == 0 } == true }
+
+    /// Whether the catalog is as the cluster has it, as far as this node can tell: a leader is known, and
+    /// all of the log that is here has been applied. After a restart the end of the log is applied only then.
+    var knowsCatalog: Bool {
+        guard raft.leader(of: .catalog) != nil, let last = raft.lastIndex(of: .catalog) else { return false }
+        return groups.with(.catalog) { $0.knowsCluster && $0.applied >= last } ?? false
+    }
+
+    /// Whether the group is a volume whose content is on all nodes of a region.
+    func isSpread(_ group: GroupID) -> Bool { supports(.spreadContent) && withRecord(of: group) { $0.kind } == .volume }
+
+    func scope(of group: GroupID) -> RegionScope { withRecord(of: group) { $0.policy.scope } ?? .everywhere }
+
+    func isLeaving(_ group: GroupID) -> Bool { withRecord(of: group) { $0.isStored && !$0.plan.contains(settings.id) } == true }
+}
+
+extension CatalogState {
+    /// What `body` makes of the file system of a group where its record lies, which is not copied for it. It is here to be inlined: for a call
+    /// the catalog would be copied.
+    @inline(__always) func with<Result>(_ group: GroupID, _ body: (FilesystemRecord) -> Result) -> Result? {
+        groups[group].flatMap { filesystems.with($0, body) }
+    }
+}

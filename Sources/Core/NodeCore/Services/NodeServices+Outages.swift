@@ -1,0 +1,56 @@
+import Catalog
+import Consensus
+import FileAPI
+import Membership
+import Primitives
+
+// Which groups cannot commit, and why. Status, metrics, the dashboard and errors all report this.
+extension NodeServices {
+    func outage(of record: FilesystemRecord) -> Outage? {
+        guard record.isActive else { return nil }
+        // A plan that has never been reached is the first one, which the group began with.
+        let isSettled = record.isSettled || record.settledPlan == 0
+        return outage(of: record.group, planned: record.plan.voters.map(\.node), isSettled: isSettled, record.id) { subject(of: record) }
+    }
+
+    func subject(of record: FilesystemRecord) -> String {
+        label(record.id) + (record.environment == .main ? "" : " in \(record.environment)")
+    }
+
+    /// The replica's own configuration counts only during a move: at other times the plan is at least as recent.
+    func outage(of group: GroupID, planned: [NodeID], isSettled: Bool, _ filesystem: FilesystemID?, subject: () -> String) -> Outage? {
+        func outage(_ state: Outage.State, _ nodes: [NodeID]) -> Outage {
+            Outage(group: group, filesystem: filesystem, subject: subject(), state: state, nodes: nodes.map { nodeName($0) })
+        }
+        let replica: (voters: [NodeID], leader: NodeID?)? = groups.with(group) { ($0.configuration.voters, $0.leader) }
+        let configured = replica?.voters ?? []
+        let voters = isSettled || configured.isEmpty ? planned : configured
+        let down = voters.filter { !swim.isPresent($0) }
+        let removed = down.filter { directory[$0]?.state == .removed }
+        // During a move the planned voters are not yet those that count.
+        if !removed.isEmpty, 2 * removed.count >= voters.count, isSettled || !configured.isEmpty { return outage(.lost, removed) }
+        if !down.isEmpty, 2 * down.count >= voters.count { return outage(.waiting, down.filter { !removed.contains($0) }) }
+        guard let replica, replica.leader.map({ swim.isPresent($0) }) != true else { return nil }
+        return outage(configured.isEmpty ? .waiting : .election, [])
+    }
+
+    func nodeName(_ node: NodeID) -> String {
+        if let record = directory[node] { return record.name }
+        let position = Int(clamping: node.rawValue) - 1
+        return cluster.founders.indices.contains(position) ? cluster.founders[position].name : node.description
+    }
+
+    /// `volume 'data'`; by its id where it has no name, or none that is known here.
+    func label(_ filesystem: FilesystemID) -> String {
+        guard let name = catalogRecord(filesystem)?.name else { return "\(filesystem.kind.noun) \(filesystem)" }
+        return "\(filesystem.kind.noun) '\(name)'"
+    }
+
+    /// A clone is not used before it has its content.
+    func refuseUnfinished(_ record: FilesystemRecord) -> FileFailure {
+        FileFailure(
+            .busy, operation: "use", object: "'\(record.label)'",
+            cause: "it is still being cloned from \(record.options.origin?.description ?? "its source")",
+            hint: "try again; if this persists, delete it and clone again")
+    }
+}

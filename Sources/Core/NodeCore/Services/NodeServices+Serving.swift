@@ -1,0 +1,142 @@
+import Catalog
+import FileAPI
+import FileServer
+import Primitives
+
+extension NodeServices {
+    mutating func serveLocally(_ id: CallID, _ call: OutgoingCall) {
+        let deadline = call.isChange ? call.deadline : nil
+        switch call.body {
+        case .propose(let envelope):
+            serve(id, .propose(call.group, envelope: envelope), from: settings.id, attachment: nil, isTold: call.isTold, deadline: deadline)
+        case .awaitApplied(let index):
+            serve(id, .awaitApplied(call.group, index: index), from: settings.id, attachment: nil)
+        case .clone(let order): serve(id, .clone(order), from: settings.id, attachment: nil)
+        case .compound(let compound, let stamp, let payload):
+            serve(id, .compound(compound, stamp), from: settings.id, attachment: payload, isTold: call.isTold, deadline: deadline)
+        case .content(let request): serve(id, .content(call.group, request), from: settings.id, attachment: nil)
+        case .bring(let chunks): serve(id, .bring(call.group, chunks), from: settings.id, attachment: nil)
+        }
+    }
+
+    /// `isTold`: the answer is to say where its time went. A change is not proposed from `deadline` on.
+    mutating func serve(_ id: CallID, _ call: Call, from: NodeID, attachment: Payload?, isTold: Bool = false, deadline: Instant? = nil) {
+        switch call {
+        case .propose(let group, let envelope):
+            propose(group, envelope, answering: .call(from, id, since: isTold ? now : nil), before: deadline)
+        case .compound(let compound, let stamp):
+            // A call that is sent again while it is being executed is answered when that ends; one that
+            // was answered gets the same answer (RFC 8881 §2.10.6.1, the reply cache).
+            let key = ServedCall(node: from, call: id)
+            if let known = incoming.state(of: key) {
+                if let attachment, from != settings.id { emit(.dropBuffer(attachment.buffer)) }
+                if case .answered(let results) = known { answer(id, to: from, .compound(results)) }
+                return
+            }
+            counters.compoundsServed += 1
+            guard let group = self.group(of: compound.filesystem) else {
+                if let attachment, from != settings.id { emit(.dropBuffer(attachment.buffer)) }
+                answer(id, to: from, .notLeader(nil))
+                return
+            }
+            guard groups.with(group, { $0.isLeader }) == true else {
+                if let attachment, from != settings.id { emit(.dropBuffer(attachment.buffer)) }
+                answer(id, to: from, .notLeader(groups.with(group) { $0.leader } ?? nil))
+                return
+            }
+            let deadline = min(deadline ?? .distantFuture, now + .seconds(60))
+            guard now < deadline else {
+                if let attachment, from != settings.id { emit(.dropBuffer(attachment.buffer)) }
+                return answer(id, to: from, .expired(wallTime))
+            }
+            incoming.begin(key)
+            // Its proposals are calls with this deadline.
+            if let refusal = admit(.compound(from: from, id, compound, stamp, attachment), deadline: deadline, isTimed: isTold) {
+                finishCompound(key, stamp, attachment, refusal, RequestProgress())
+            }
+        case .awaitApplied(let group, let index):
+            guard groups.contains(group) else {
+                answer(
+                    id, to: from,
+                    .failed(FileFailure(.notFound, operation: "wait", object: "group \(group)", cause: "this node has no replica")))
+                return
+            }
+            if holds(group, index) {
+                answer(id, to: from, .done)
+            } else {
+                incoming.add(RemoteWait(group: group, index: index, node: from, call: id, deadline: now + .seconds(120)))
+            }
+        case .bring(let group, let chunks):
+            if let refusal = startTask(.brought(from: from, id, group, chunks), within: .seconds(50)) {
+                answer(id, to: from, .failed(refusal))
+            }
+        case .content(let group, let request):
+            if let refusal = startTask(.content(from: from, id, group, request), within: .seconds(50)) {
+                answer(id, to: from, .failed(refusal))
+            }
+        case .renew, .progress: preconditionFailure("NodeState dispatches these calls")
+        case .leader(let group):
+            answer(id, to: from, .notLeader(groups.with(group) { $0.isLeader ? settings.id : $0.leader } ?? nil))
+        case .clone(let order):
+            guard let group = self.group(of: order.source), groups.with(group, { $0.isLeader }) == true else {
+                let leader = self.group(of: order.source).flatMap { groups.with($0) { $0.leader } ?? nil }
+                answer(id, to: from, .notLeader(leader))
+                return
+            }
+            let key = ServedCall(node: from, call: id)
+            guard incoming.state(of: key) == nil else { return }
+            incoming.begin(key)
+            if let refusal = admit(.clone(from: from, id, order), deadline: now + .seconds(900)) {
+                finishClone(key, refusal)
+            }
+        }
+    }
+
+    /// `told` is where the time went, for those who have asked for that.
+    mutating func answer(_ id: CallID, to node: NodeID, _ answer: Answer, attachment: Payload? = nil, telling told: [TimePart]? = nil) {
+        guard node != settings.id else {
+            received(answer, to: id, from: node, attachment: attachment, told: told)
+            return
+        }
+        // Whoever asked may have gone back to an older program.
+        var answer = answer
+        if case .compound(let results) = answer, !speaks(Message.birthVersion, with: node) {
+            answer = .compound(results.map(\.withoutBirth))
+        }
+        if case .expired = answer, !speaks(Message.expiryVersion, with: node) { answer = .notLeader(nil) }
+        let message: Message = told.flatMap { supportsTiming(node) ? .tellingAnswer(id, answer, $0) : nil } ?? .answer(id, answer)
+        var lane: Lane = attachment == nil ? .control : .bulk
+        // The result of a large commit must not delay heartbeats.
+        if case .applied(_, let result) = answer, isLarge(result: result) { lane = .bulk }
+        emit(.send(to: node, lane, message, attachment: attachment?.buffer))
+        if let attachment { emit(.dropBuffer(attachment.buffer)) }
+    }
+
+    /// Answers a compound.
+    mutating func finishCompound(
+        _ key: ServedCall, _ stamp: ClientStamp?, _ payload: Payload?, _ failure: FileFailure?, _ progress: RequestProgress
+    ) {
+        // The bytes of a local call stay with the call, which may have to be sent again.
+        if let payload, key.node != settings.id { emit(.dropBuffer(payload.buffer)) }
+        if failure?.code == .unavailable {
+            if let attachment = progress.attachment { emit(.dropBuffer(attachment.buffer)) }
+            incoming.forget(key)
+            return answer(key.call, to: key.node, .notLeader(nil))
+        }
+        var results = progress.compound.results
+        if let failure { results.append(.failed(failure)) }
+        // Writes to a stage count too: a second one would be counted twice.
+        incoming.finish(key, results, isChange: stamp != nil || payload != nil)
+        if stamp != nil, failure?.code == .timedOut {
+            // The caller's own timeout is due as well. If it is not, the caller resends the call and gets these results.
+            if let attachment = progress.attachment { emit(.dropBuffer(attachment.buffer)) }
+            return
+        }
+        answer(key.call, to: key.node, .compound(results), attachment: progress.attachment, telling: progress.account?.parts)
+    }
+
+    mutating func finishClone(_ key: ServedCall, _ failure: FileFailure?) {
+        incoming.forget(key)
+        answer(key.call, to: key.node, failure.map { .failed($0) } ?? .done)
+    }
+}

@@ -1,0 +1,80 @@
+import Catalog
+import Consensus
+import FileAPI
+import Membership
+import Primitives
+
+/// What every part of the node needs: the time, the view of the cluster, the replicas, and the means to run requests and call peers.
+///
+/// A request is a program that runs again from its start whenever something that it waits for has ended. `step` begins each wait only
+/// once, and returns its result on later runs. Every request has a deadline, and gets exactly one reply.
+///
+/// Nothing here calls a part. Effects leave by two routes: `emit` in order, and `deferred` at the end of the event.
+struct NodeServices {
+    let settings: NodeSettings
+    let cluster: ClusterConfig
+    var generator: SeededGenerator
+    var now: Instant
+    var clock: NodeClock
+    var identifiers: IdentifierSource
+    var counters = Counters()
+    /// The host's array while an event is handled.
+    var effects: [Effect] = []
+    var deferred = DeferredEffects()
+    var isMaintenanceTimerArmed = false
+
+    var swim: SWIMState
+    /// The catalog's nodes, copied when they change.
+    var directory = OrderedTable<NodeID, NodeRecord>()
+
+    var raft: MultiRaft
+    var groups = OrderedTable<GroupID, HostedGroup>()
+    var groupHost = GroupHost()
+    /// See `executeRaft`. Empty between events.
+    var postponedRaftEffects: [MultiRaftEffect] = []
+    var touches = GroupTouches()
+    var writerTallies = WriterTallies()
+
+    var sessions = OrderedTable<SessionID, ClientSession>()
+    var requests: RequestScheduler
+    var calls: CallTable
+    var proposers = Proposers()
+    var incoming = IncomingCalls()
+
+    init(
+        settings: NodeSettings, cluster: ClusterConfig, member: MemberRecord, seeds: [Endpoint], seed: UInt64, now: Instant,
+        wallTime: WallTime
+    ) {
+        (self.settings, self.cluster, self.now) = (settings, cluster, now)
+        generator = SeededGenerator(seed: seed)
+        // Session ids are random, so that one from before a restart is unknown instead of another client's.
+        identifiers = IdentifierSource(firstSession: (generator.next() >> 24) << 16 | 1)
+        raft = MultiRaft(id: settings.id, settings: settings.raft, seed: generator.next(), now: now)
+        swim = SWIMState(self: member, seeds: seeds, settings: settings.swim, seed: generator.next(), now: now)
+        // So are call ids: a leader remembers those from before a restart.
+        calls = CallTable(first: (generator.next() >> 24) << 20 | 1)
+        requests = RequestScheduler(region: settings.region)
+        clock = NodeClock(startedAt: now, wallTime: wallTime)
+    }
+
+    mutating func emit(_ effect: Effect) { effects.append(effect) }
+
+    func checkInvariants() {
+        requests.checkInvariants()
+        precondition(!calls.hasUnsent && postponedRaftEffects.isEmpty, "an event has left work undone")
+        for id in groupHost.applying.keys { precondition(groups.contains(id), "an entry is being applied to \(id), which is gone") }
+        for id in groups.keys(where: { $0.halt != nil }) { precondition(!raft.contains(id), "Raft runs \(id), which has halted") }
+    }
+
+    var wallTime: WallTime { clock.wallTime(at: now) }
+
+    /// The region of a node, from the catalog or, before there is one, from the founders.
+    func region(of node: NodeID) -> RegionID? {
+        if node == settings.id { return settings.region }
+        if let record = directory[node] { return record.region }
+        let position = Int(clamping: node.rawValue) - 1
+        return cluster.founders.indices.contains(position) ? cluster.founders[position].region : nil
+    }
+
+    func isWideArea(_ node: NodeID) -> Bool { region(of: node).map { $0 != settings.region } ?? true }
+}

@@ -1,0 +1,194 @@
+import Catalog
+import FileAPI
+import Namespace
+import Primitives
+
+/// A commit that was proposed and of which no result is known yet. It keeps its stamp, so that
+/// proposing it again gives the result of the first time: a commit whose answer was lost does not
+/// conflict with itself.
+struct PendingCommit {
+    let number: UInt64
+    /// Nil in a resumable session, whose hold identifies the commit.
+    let stamp: ClientStamp?
+    let envelope: [UInt8]
+    /// What the session held of what was published.
+    let tree: NamespaceTree
+    let placed: [UInt64]
+    /// The volume as this commit has left it, once it is applied here. Its version may be pruned before the leader's answer arrives.
+    var result: NamespaceState?
+}
+
+/// What became of one.
+struct SettledCommit {
+    let commit: VolumeCommit
+    let index: UInt64
+    let placed: [UInt64]
+}
+
+// How a change set gets into the log: in one entry where it is small, else in parts that nobody sees
+// until one entry publishes them; and what becomes of a commit whose answer did not come.
+extension VolumeCommitter {
+    static func publication(_ changes: VolumeChanges, _ tree: NamespaceTree, _ info: CommitInfo) -> Publication {
+        let bytes = changes.xdrBytes
+        guard bytes.count > CommitUploads.wholeBytes else {
+            return Publication(tree: tree, whole: .commitChanges(changes, info), info: info)
+        }
+        return Publication(tree: tree, whole: nil, bytes: bytes, digest: SHA256.hash(bytes), info: info)
+    }
+
+    /// The entry that publishes. It is remembered by the session before it is sent.
+    static func beginPublishing(
+        _ work: Publication, parts: UInt32, _ session: SessionContext, placed: [UInt64], isRetry: Bool, _ volumes: inout VolumeSessions,
+        _ node: inout NodeServices
+    ) -> PendingCommit {
+        // A version has the node's time, not that of its client's clock.
+        var unmarked = session
+        unmarked.mark = nil
+        let context = node.commandContext(unmarked)
+        var body: FilesCommand.Body
+        if let upload = work.upload {
+            body = .publish(upload, parts: parts, work.digest, .changes(work.info), context)
+        } else {
+            guard let whole = work.whole else { preconditionFailure("a publication without a form") }
+            body = .namespace(NamespaceCommand(whole, context: context))
+        }
+        var stamp: ClientStamp?
+        if let mark = session.mark, let request = SessionResumer.holdRequest(session.id, commit: (work.info, mark.number), volumes, node) {
+            let numbers = ResumeState.logNumbers(ofCommit: mark.number)
+            body = .hold(request, .commit(number: isRetry ? numbers.upperBound : numbers.lowerBound, body))
+        } else {
+            stamp = node.makeStamp(session.group)
+        }
+        let pending = PendingCommit(
+            number: session.mark?.number ?? node.identifiers.makeUploadNumber(), stamp: stamp,
+            envelope: FilesCommand(stamp: stamp, at: node.wallTime, body: body).xdrBytes, tree: work.tree, placed: placed)
+        _ = volumes.update(session.id) {
+            $0.pending = pending
+            $0.hasUpload = false
+        }
+        return pending
+    }
+
+    /// Proposes a pending commit (again) and waits for what became of it. Its result is the same however
+    /// often it is asked for; a failure says that nothing was published.
+    static func settle(
+        _ pending: PendingCommit, _ session: SessionContext, _ operation: FileOperation, in scope: Step.Scope,
+        _ volumes: inout VolumeSessions, _ node: inout NodeServices, _ progress: inout RequestProgress
+    ) throws(Interrupt) -> (commit: VolumeCommit, index: UInt64) {
+        let value: StepValue
+        do throws(Interrupt) {
+            value = try node.step(Step(.propose, in: scope), &progress) { node, token in
+                node.call(session.group, .propose(envelope: pending.envelope), token: token)
+            }
+        } catch {
+            // Another copy of the proposal may still be applied. Only its hold can decide that.
+            if case .failure = error, pending.stamp != nil { forget(pending, session, wasApplied: false, &volumes, &node) }
+            throw error
+        }
+        guard case .applied(let index, let bytes) = value else { throw .unexpected(operation) }
+        let decoded = try node.compute(.commitResult(in: scope), isLarge: node.isLarge(result: bytes), &progress) {
+            try? FilesResult(xdr: bytes)
+        }
+        guard let result = decoded else { throw .unexpected(operation) }
+        if case .failed(let failure) = result {
+            forget(pending, session, wasApplied: true, &volumes, &node)
+            node.renewIfForgotten(session.group, failure)
+            throw .failure(failure.about(operation))
+        }
+        guard case .committed(let commit) = result else { throw .unexpected(operation) }
+        guard node.groups.contains(session.group) else {
+            _ = volumes.update(session.id) {
+                if $0.journal != nil, $0.staged.tree.records.isIdentical(to: pending.tree.records) { $0.changes = 0 }
+            }
+            throw .refusal(
+                .unavailable, operation, "it is published as \(commit.version), but the replica has left this node",
+                hint: "do not commit it again; continue in a new session")
+        }
+        try node.waitApplied(session.group, index, Step(.applied, in: scope), &progress)
+        return (commit, index)
+    }
+
+    static func forget(
+        _ pending: PendingCommit, _ session: SessionContext, wasApplied: Bool, _ volumes: inout VolumeSessions, _ node: inout NodeServices
+    ) {
+        if let stamp = pending.stamp { node.proposers.end(stamp, of: session.group, wasApplied: wasApplied) }
+        _ = volumes.update(session.id) { if $0.pending?.number == pending.number { $0.pending = nil } }
+    }
+
+    /// A session that keeps its snapshot, and any session after a background commit, sees what it saw before. Others move to the
+    /// committed version, with what they staged meanwhile, and no further: later versions are seen after a reload, or a later commit
+    /// would count as having seen them. Files open for reading keep the tree that they read.
+    ///
+    /// The commit stays pending until then, so the next one resumes it if this request ends first.
+    static func finishCommit(
+        _ pending: PendingCommit, _ session: SessionContext, _ commit: VolumeCommit, in scope: Step.Scope, _ volumes: inout VolumeSessions,
+        _ node: inout NodeServices, _ progress: inout RequestProgress
+    ) throws(Interrupt) {
+        if let state = node.groups[session.group]?.machine.files?.namespace, let volume = volumes.clients[session.id]?.volume {
+            let context = node.commandContext(session)
+            let saved = volume.pending?.result.flatMap { $0.version == commit.version ? $0 : nil }
+            let result = state.history.contains(commit.version) ? state.asOf(commit.version) : saved ?? state
+            // A snapshot can take the replica past a version that is pruned already.
+            let stays = progress.commit.isBackground || session.options.keepsSnapshot || result.version != commit.version
+            let isLarge =
+                node.isLargeChange(from: volume.base, to: pending.tree) || node.isLargeChange(from: pending.tree, to: volume.staged.tree)
+                || !stays && mayRenumberMany(volume, node)
+            try advance(session.id, in: scope, isLarge: isLarge, &volumes, &node, &progress) { volume in
+                // The receipt reports these; those of an earlier commit wait for the next receipt.
+                if scope == .main { volume.overtaken = [] }
+                let hasLeftovers = !volume.staged.tree.records.isIdentical(to: pending.tree.records)
+                // Leftovers are carried over only from a tree that has the volume's numbers and fingerprints.
+                let hasStayed = !volume.published.isEmpty || !volume.origin.ownVersions.isEmpty
+                if stays || hasLeftovers && hasStayed, volume.stay(after: pending, commit, result: result.tree) { return nil }
+                if hasLeftovers && hasStayed { return nil }
+                let renumbering = volume.move(past: pending, to: result, commit, context: context)
+                // Otherwise its next commit would publish the same changes again.
+                if renumbering == nil, !stays { _ = volume.stay(after: pending, commit, result: result.tree) }
+                return renumbering
+            }
+        }
+        if pending.stamp == nil { _ = volumes.clients.update(session.id) { $0.resume?.notePublished(pending.number, commit) } }
+        forget(pending, session, wasApplied: true, &volumes, &node)
+    }
+
+    /// Call after an entry is applied that may have added a version.
+    static func saveResultOfPendingCommit(
+        in group: GroupID, after earlier: VersionID, _ volumes: inout VolumeSessions, _ node: NodeServices
+    ) {
+        guard let state = node.groups.with(group, { $0.version != earlier ? $0.machine.files?.namespace : nil }) ?? nil else { return }
+        let id = SessionID(state.history.latest.info.session)
+        if volumes.clients.with(id, { $0.group == group }) == true { _ = volumes.update(id) { $0.pending?.result = state } }
+    }
+
+    /// Tells the log that a session's parts will not be published.
+    static func dropUploads(of session: SessionID, _ group: GroupID, _ node: inout NodeServices) {
+        node.proposeInBackground(.dropUploads(node.settings.id, session), to: group, onlyAsLeader: false, within: .seconds(60))
+    }
+}
+
+extension VolumeSession {
+    /// Takes the version that it has published. What was staged beyond it comes along.
+    /// Returns the renumbering, or nil if that cannot be carried over and the session is unchanged.
+    mutating func move(past pending: PendingCommit, to latest: NamespaceState, _ commit: VolumeCommit, context: CommandContext)
+        -> [VolumeCommit.Renumbering]?
+    {
+        guard !staged.tree.records.isIdentical(to: pending.tree.records) else { return move(to: latest, renumbering: commit.renumbering) }
+        guard
+            let carried = try? latest.restaging(staged, since: pending.tree, base: base, commit: commit.renumbering, context: context)
+        else { return nil }
+        let published = Set(pending.placed)
+        let copies = placements.filter { !published.contains($0) }
+        let before = staged.tree
+        let renumbering = move(to: latest, renumbering: carried.renumbering, isCarried: true)
+        defer {
+            keepReaders(before: before)
+            journal?.begin(staged)
+        }
+        guard !carried.session.tree.records.isIdentical(to: latest.tree.records) else { return renumbering }
+        staged = carried.session
+        placements = copies
+        changes = 1
+        overtaken += carried.conflicts.prefix(VolumeCommit.maximumConflicts - min(overtaken.count, VolumeCommit.maximumConflicts))
+        return renumbering
+    }
+}

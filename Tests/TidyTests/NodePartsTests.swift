@@ -1,0 +1,94 @@
+import Foundation
+import Testing
+
+/// The rules for the parts of the node (docs/internals/architecture.md#parts-of-the-node). Swift's `private` ends at a file, and most
+/// parts have several, so these tests keep their state private.
+@Suite struct NodePartsTests {
+    /// Each part, the name that others use for it, and the types that may call it.
+    private static let parts: [(type: String, name: String, callers: [String])] = [
+        ("Admission", "admission", []), ("FileLeader", "fileLeader", []), ("RemoteFileClient", "remoteFiles", []),
+        ("ChunkMaintenance", "maintenance", []), ("Rebalancer", "rebalancer", []),
+        ("Surveyor", "surveyor", ["Rebalancer", "ProgressReporter"]), ("VolumeSessions", "volumes", volumeWorkers),
+        (
+            "ContentMover", "mover",
+            ["FileLeader", "VolumeSessions", "ChunkMaintenance", "Surveyor", "CommitDurability", "ProgressReporter", "WaitReport"]
+                + volumeWorkers
+        ),
+    ]
+    /// They have no state of their own, and work on that of `VolumeSessions`.
+    private static let volumeWorkers = ["VolumeCommitter", "SessionResumer"]
+    private static let lineLimit = 1_800
+
+    /// The lines of each top-level type and its extensions. Relies on the formatter's indentation.
+    private static func types(in lines: [String]) -> [String: [String]] {
+        var types: [String: [String]] = [:]
+        for (start, line) in lines.enumerated() where line.hasSuffix("{") {
+            guard let type = line.prefixMatch(of: /(?:[@\w]+ )*(?:struct|class|actor|enum|extension) (\w+)/)?.1 else { continue }
+            types[String(type), default: []] += lines[start...].prefix { $0 != "}" } + ["}"]
+        }
+        return types
+    }
+
+    private static func storedProperties(_ lines: [String]) -> [String] {
+        lines.compactMap { line in
+            guard let member = line.prefixMatch(of: /[ ]{4}((?:[@\w()]+ )*)(?:var|let) (\w+)[^={]*([={]|$)/) else { return nil }
+            return member.1.contains("static") || member.3 == "{" ? nil : String(member.2)
+        }
+    }
+
+    /// What the types do with the parts that they must not.
+    private static func violations(_ types: [String: [String]]) -> [String] {
+        var found: [String] = []
+        for part in parts {
+            // A property that is `private(set)` is meant to be read.
+            let state = storedProperties((types[part.type] ?? []).filter { !$0.contains("private(set)") })
+            for (type, lines) in types where type != part.type {
+                let words = lines.map { $0.components(separatedBy: "//")[0] }.joined(separator: " ")
+                    .split { !$0.isLetter && !$0.isNumber && $0 != "." }.map { $0.split(separator: ".").map(String.init) }
+                if type != "NodeState", !part.callers.contains(type), words.contains([part.type]) {
+                    found.append("\(type) uses \(part.type)")
+                }
+                guard part.type != "VolumeSessions" || !volumeWorkers.contains(type) else { continue }
+                for path in words where zip(path, path.dropFirst()).contains(where: { $0 == part.name && state.contains($1) }) {
+                    found.append("\(type) accesses \(path.joined(separator: "."))")
+                }
+            }
+        }
+        return found.sorted()
+    }
+
+    private let node: [String: [String]]
+
+    init() throws { node = Self.types(in: try ImportTests.sources("NodeCore").flatMap(ImportTests.lines)) }
+
+    @Test func typesStaySmall() {
+        #expect(node["NodeState", default: []].count > 500)
+        for (type, lines) in node { #expect(lines.count <= Self.lineLimit, "\(type) has \(lines.count) lines; split off a type") }
+    }
+
+    @Test func partsKeepToThemselves() { #expect(Self.violations(node) == []) }
+
+    @Test func everyPartIsListedAndChecksItsInvariants() {
+        let state = node["NodeState", default: []]
+        #expect(Set(Self.storedProperties(state)) == Set(Self.parts.map(\.name) + ["node"]))
+        for part in Self.parts { #expect(state.contains { $0.contains("\(part.name).checkInvariants(") }) }
+    }
+
+    @Test func violationsAreFound() {
+        let source = """
+            struct FileLeader {
+                var stages = ServerStages()
+                var count: Int { 1 }
+            }
+            extension NodeState {
+                func f() { _ = (fileLeader.count, self.fileLeader.stages.groups) }
+            }
+            enum Expiry {
+                static func g(_ leader: inout FileLeader) {}
+            }
+            """
+        let types = Self.types(in: source.components(separatedBy: "\n"))
+        #expect(Self.violations(types) == ["Expiry uses FileLeader", "NodeState accesses self.fileLeader.stages.groups"])
+        #expect(types.mapValues(\.count) == ["FileLeader": 4, "NodeState": 3, "Expiry": 3])
+    }
+}
