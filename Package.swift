@@ -79,6 +79,7 @@ let nioTLS: Target.Dependency = .product(name: "NIOTLS", package: "swift-nio")
 let nioSSL: Target.Dependency = .product(name: "NIOSSL", package: "swift-nio-ssl")
 let logging: Target.Dependency = .product(name: "Logging", package: "swift-log")
 let deque: Target.Dependency = .product(name: "DequeModule", package: "swift-collections")
+let heap: Target.Dependency = .product(name: "HeapModule", package: "swift-collections")
 let yams: Target.Dependency = .product(name: "Yams", package: "Yams")
 let nioHTTP1: Target.Dependency = .product(name: "NIOHTTP1", package: "swift-nio")
 let nioHTTP2: Target.Dependency = .product(name: "NIOHTTP2", package: "swift-nio-http2")
@@ -222,7 +223,7 @@ let package = Package(
             ["CSQLite", "Primitives", "Chunks", "Encryption", "Consensus", "NodeCore", "Storage", "ReplicaStorage", "Simulation"]),
 
         tool("Console", ["CLinux", "Primitives", "FileAPI", "APISchema", "FileService"]),
-        module(.tools, "PacketRouter", ["CLinux", "Primitives", "Transport"]),
+        module(.tools, "PacketRouter", ["CLinux", "Primitives", "Transport", heap]),
         tool(
             "LocalCluster",
             [

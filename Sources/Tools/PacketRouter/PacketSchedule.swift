@@ -1,3 +1,4 @@
+import HeapModule
 package import Primitives
 package import Transport
 
@@ -47,16 +48,29 @@ package struct PacketSchedule<Packet> {
         var isCut: Bool { rule.isBlocked || rule.isPaused }
     }
 
+    /// Packets of equal times leave in the order in which they came.
+    fileprivate struct Departure: Comparable {
+        let time: Instant
+        let number: UInt64
+        let packet: Packet
+        let from: Int32
+        let to: Int32
+
+        static func < (a: Self, b: Self) -> Bool { (a.time, a.number) < (b.time, b.number) }
+        static func == (a: Self, b: Self) -> Bool { a.number == b.number }
+    }
+
     /// The regions, by their place.
     package private(set) var regions: [RegionID] = []
     /// A row for each sender, in it a link for each receiver.
     private var links: [[Link]] = []
-    private var queue = LeaveHeap<(packet: Packet, from: Int32, to: Int32)>()
+    private var queue = Heap<Departure>()
+    private var admitted: UInt64 = 0
 
     package init(regions: [RegionID], rules: LinkRules) { update(regions: regions, rules: rules) }
 
     package var count: Int { queue.count }
-    package var nextWake: Instant? { queue.first }
+    package var nextWake: Instant? { queue.min?.time }
 
     /// New rules, for packets that come from now on. Regions that are there keep their places; new ones follow.
     package mutating func update(regions new: [RegionID], rules: LinkRules) {
@@ -78,7 +92,10 @@ package struct PacketSchedule<Packet> {
     /// `flow` is any number that packets of one flow share. `from` and `to` are places of regions.
     package mutating func admit(_ packet: Packet, bytes: Int, from: Int, to: Int, flow: UInt32, now: Instant) -> Verdict {
         let verdict = Self.judge(&links[from][to], bytes: bytes, flow: flow, now: now)
-        if case .leaves(let time) = verdict { queue.push((packet, Int32(from), Int32(to)), at: time) }
+        admitted += 1
+        if case .leaves(let time) = verdict {
+            queue.insert(Departure(time: time, number: admitted, packet: packet, from: Int32(from), to: Int32(to)))
+        }
         return verdict
     }
 
@@ -101,10 +118,12 @@ package struct PacketSchedule<Packet> {
 
     /// A packet whose time has come and where it goes: nil where the link was cut in the meantime.
     package mutating func popDue(now: Instant) -> (packet: Packet, to: Int?)? {
-        guard let (packet, from, to) = queue.popDue(now: now) else { return nil }
-        links[Int(from)][Int(to)].underway -= 1
-        return (packet, links[Int(from)][Int(to)].isCut ? nil : Int(to))
+        guard let time = nextWake, time <= now, let next = queue.popMin() else { return nil }
+        let (from, to) = (Int(next.from), Int(next.to))
+        links[from][to].underway -= 1
+        return (next.packet, links[from][to].isCut ? nil : to)
     }
 }
 
 extension PacketSchedule: Sendable where Packet: Sendable {}
+extension PacketSchedule.Departure: Sendable where Packet: Sendable {}
