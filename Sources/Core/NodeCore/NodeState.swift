@@ -21,7 +21,7 @@ package struct NodeState {
     var surveyor = Surveyor()
     var rebalancer = Rebalancer()
 
-    /// What the disk held when the node started.
+    /// The state that was on disk when the node started.
     package struct Restored {
         package var groups: [(GroupID, RaftRestored, GroupMachine?)]
         package var fenced: [NodeID] = []
@@ -39,7 +39,7 @@ package struct NodeState {
         restore(restored)
     }
 
-    /// The host tells the civil time now and then: it may be stepped.
+    /// The host sets the wall clock periodically, because it may be stepped.
     package mutating func setCivil(_ time: WallTime, now: Instant) { node.clock.set(time, at: now) }
 
     /// Called once, before the first event.

@@ -3,26 +3,24 @@ import Consensus
 import Membership
 import Primitives
 
-// Founders whose directory holds nothing. At the beginning of a cluster that is all of them, and nobody can
-// let them in; later it is one that has lost its disk, and with it its votes and what it acknowledged. If
-// that one voted again, it could elect a leader, together with those who had missed an entry, that lacks
-// what was committed (docs/internals/cluster.md#a-node-is-its-disk). So a new founder takes part only when
+// Admission of founders with an empty data directory. In a new cluster all founders are empty, and no member exists to admit them. Later,
+// an empty founder has lost its disk, and with it its votes and acknowledgements. If it voted again, it and the voters that missed a
+// committed entry could elect a leader that lacks the entry (docs/internals/cluster.md#a-node-is-its-disk). So it takes part only if:
 //
-// - somebody who knows the cluster has registered its directory with the catalog's leader, which refuses
-//   another directory than the first; or
-// - so many of the first voters were new themselves, since this node started, that each majority of them
-//   has one of those in it: then nothing can have been agreed with the help of what this node has lost.
+// - a member has registered its directory with the catalog's leader, which accepts only a node's first directory; or
+// - since it started, so many initial voters were new too that every majority includes one of them. Then nothing can have been committed
+//   with the help of the state that this node has lost.
 extension Admission {
-    /// Who votes first in the catalog.
+    /// The initial voters of the catalog.
     private func firstVoters(_ node: NodeServices) -> [NodeID] { node.catalogPlan().voters.map(\.node) }
 
-    /// How many of the other first voters must be new too.
+    /// The number of other initial voters that must be new too.
     func foundersWanted(_ node: NodeServices) -> Int {
         let voters = firstVoters(node)
         return min(voters.count(where: { $0 != node.settings.id }), voters.count - Quorum.majority(of: voters.count) + 1)
     }
 
-    /// Asks the other founders, and one seed more: a joiner may know the cluster when founders do not.
+    /// Queries the other founders and one seed: a node that joined later may know the cluster when no founder does.
     mutating func queryFounders(_ node: inout NodeServices) {
         guard let introduction = node.settings.introduction, isJoining else { return }
         var asked: [Endpoint] = []
@@ -35,7 +33,7 @@ extension Admission {
         for endpoint in asked { node.emit(.join(with: endpoint, request)) }
     }
 
-    /// A question to a node that is new itself: from a founder that is new too, it is an answer.
+    /// Serves a join request while this node is new itself. A request from another new founder counts as that founder's reply.
     mutating func serveWhileNew(_ token: SyncToken, from: NodeID, _ request: JoinRequest, _ node: inout NodeServices) {
         guard request.isNew, from == request.node, isFounder(request, node), let store = node.settings.introduction?.store else {
             node.emit(.answerJoin(token, .later("\(node.settings.id) has not joined the cluster yet")))
@@ -52,6 +50,12 @@ extension Admission {
         return node.cluster.founders[position].name == request.introduction.name
     }
 
+    /// Admits this founder once enough others are new. Any node that knows the cluster refuses a founder that has lost its disk, even
+    /// without a leader. An initial voter therefore waits for three rounds of queries, unless every other founder is new. A founder that
+    /// has never started, in a cluster that has lost its majority, waits until the catalog has a leader again.
+    ///
+    /// A founder that stops between its first vote and the replication of the catalog's first entry forgets the others' directory ids. If
+    /// the founders then wait for each other, nothing has been stored yet, and fresh directories resolve it.
     mutating func beginIfFounded(_ node: inout NodeServices) {
         guard isJoining, !isRefused, !node.cluster.founders.isEmpty else { return }
         func isNew(_ peer: NodeID) -> Bool { peer != node.settings.id && store(ofNewFounder: peer) != nil }
@@ -61,8 +65,8 @@ extension Admission {
         if areAllNew || hasAskedRepeatedly || !firstVoters(node).contains(node.settings.id) { joined(&node) }
     }
 
-    /// What a node that has begun, and knows no cluster yet, tells one that asks. Whom it knew as new when it
-    /// was new itself still is, as far as this node is concerned, if it comes with the same directory.
+    /// The reply of an admitted node that does not know the cluster yet. A founder that it saw as new while it was new itself still counts
+    /// as new, if it presents the same directory.
     func replyBeforeBootstrap(_ request: JoinRequest, _ node: NodeServices) -> JoinReply {
         if request.isNew, let store = node.settings.introduction?.store,
             self.store(ofNewFounder: request.node) == request.introduction.store

@@ -3,23 +3,21 @@ import FileAPI
 import Membership
 import Primitives
 
-// Joining. A node whose directory knows no catalog asks to be let in before it says anything to anybody
-// (founders: `NodeState+Founding`): two nodes with one number must never both be heard, because the
-// votes and acknowledgements of the one would count for the other. The seed registers it in the catalog;
-// the catalog's leader then makes it a learner (`planMoves`, `reconcileGroups`).
+// The join protocol (for founders, see `Admission+Founding`). A seed registers the new node in the catalog, and the catalog's leader then
+// makes it a learner (`Rebalancer.planMoves`, `Rebalancer.reconcileGroups`).
 extension Admission {
     func mustJoin(_ node: NodeServices) -> Bool {
         node.settings.introduction != nil && node.groups[.catalog] == nil && (node.cluster.founders.isEmpty || foundersWanted(node) > 0)
     }
 
-    /// Asks the next seed; a founder, all those that vote first.
+    /// Sends a join request to the next seed. A founder queries the other founders instead.
     mutating func requestJoin(_ node: inout NodeServices) {
         guard node.cluster.founders.isEmpty else { return queryFounders(&node) }
         guard let introduction = node.settings.introduction, let seed = beginRequest(to: node.swim.seedsToAsk) else { return }
         node.emit(.join(with: seed, JoinRequest(node: node.settings.id, introduction: introduction, isNew: true)))
     }
 
-    /// Until it is let in, a node does nothing but ask.
+    /// Handles an event before admission, when the node only sends and answers join requests.
     mutating func whileJoining(_ event: Event, _ node: inout NodeServices) {
         switch event {
         case .joinReply(let reply): joinAnswered(reply, &node)
@@ -50,7 +48,7 @@ extension Admission {
             beginIfFounded(&node)
         case .refused(let why):
             isRefused = true
-            // Several may say so; it is one line.
+            // Several nodes may refuse for the same reason, which is reported once.
             guard shouldReport(why) else { return }
             node.emit(.publish(.fault(why)))
         case .later(let why): delayed(why, &node)
@@ -75,13 +73,13 @@ extension Admission {
         node.emit(.publish(.joined(node.settings.id)))
     }
 
-    /// Told once for each reason; of founders that are being started not at once.
+    /// Reports each reason for a delay once. Founders get a grace period first.
     private mutating func delayed(_ why: String, _ node: inout NodeServices) {
         guard node.cluster.founders.isEmpty || isPastFoundingGrace, shouldReport(why) else { return }
         node.emit(.publish(.joinDelayed(why)))
     }
 
-    // MARK: At the node that is asked
+    // MARK: Serving join requests
 
     func serveJoin(_ token: SyncToken, from: NodeID, _ request: JoinRequest, _ node: inout NodeServices) {
         guard from == request.node else {
@@ -108,8 +106,8 @@ extension Admission {
         }
     }
 
-    /// Whether the catalog has this node with this directory: one that comes with it and holds nothing has never
-    /// said anything that it could have forgotten. What else is new of it, it tells the catalog when it knows it.
+    /// Whether the catalog has this node with this directory. A registered directory that is still empty has never voted or acknowledged,
+    /// so it has forgotten nothing. The node updates the rest of its record once it knows the catalog.
     private func isRegistered(_ request: JoinRequest, _ node: NodeServices) -> Bool {
         guard let record = node.catalog.nodes[request.node], record.state != .removed, record.store != 0 else { return false }
         guard request.introduction.featureLevel >= node.catalog.featureLevel else { return false }

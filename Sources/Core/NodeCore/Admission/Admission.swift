@@ -34,7 +34,7 @@ struct Admission {
         return seeds.isEmpty ? nil : seeds[attempts % seeds.count]
     }
 
-    /// As `nextSeed`, for a node that queries one seed at a time. Returns nil while a reply is pending.
+    /// Like `nextSeed`, for a node that queries one seed at a time. Returns nil while a reply is pending.
     mutating func beginRequest(to seeds: [Endpoint]) -> Endpoint? {
         guard !isAwaitingSeed, !seeds.isEmpty else { return nil }
         isAwaitingSeed = true

@@ -5,12 +5,10 @@ import Membership
 import Placement
 import Primitives
 
-// Reading content: from what is here, and where something is missing or has decayed, from whoever
-// has it. Fetches of all requests go through one machine: one flight for each chunk, batches, hedges
-// and other sources are its business (`ChunkFetches`).
+// Reading content, and fetching the chunks that are missing or corrupt here. `ChunkFetches` deduplicates, batches and hedges the fetches of
+// all requests, and falls back to other sources.
 extension ContentMover {
-    /// Bytes of a file as a buffer; chunks that are not here are fetched first, all of them together,
-    /// and waits for another region are counted.
+    /// Reads a range of a file into a buffer. Missing chunks are fetched first, all together, and cross-region waits are counted.
     mutating func readBytes(
         _ extents: [Extent], under: [UInt8], offset: UInt64, length: UInt32, of group: GroupID, number: Int, _ node: inout NodeServices,
         _ progress: inout RequestProgress
@@ -43,7 +41,7 @@ extension ContentMover {
         }
     }
 
-    /// Waits until these chunks are here. `isBackground`: no reader does. For a reader, chunks that belong elsewhere are only cached.
+    /// Waits until the chunks are on this node. `isBackground`: no reader is waiting. A reader only caches chunks that belong elsewhere.
     mutating func fetch(
         _ chunks: [ChunkReference], of group: GroupID, number: Int, attempt: Int = 0, isBackground: Bool = false,
         _ node: inout NodeServices, _ progress: inout RequestProgress
@@ -59,7 +57,7 @@ extension ContentMover {
         let mayCache = !isBackground && attempt < 3 || progress.background.isGateway
         _ = try node.step(place, &progress) { node, token in
             let wants = self.wants(chunks, of: group, mayCache: mayCache, isBackground: isBackground, node)
-            // The request that asks is being run; what ends at once ends after it.
+            // The calling request is running, so a fetch that ends immediately is resolved after this run.
             let request = FetchEvent.request(
                 ChunkWaiterID(token.rawValue), wants, deadline: node.requests.current.deadline, isBackground: isBackground)
             fetcher.noteWaiter(token, of: group)
@@ -75,9 +73,8 @@ extension ContentMover {
         }
     }
 
-    /// Where each chunk may be had: nodes that placement wants it on, nearest first, then the other
-    /// replicas of the file system, which may have kept what they read, and the nodes beside them: all
-    /// members in the end, each once.
+    /// The sources of each chunk, without duplicates: its targets, nearest first; then the file system's other replicas, which may have
+    /// kept what they read; then the remaining nodes.
     private func wants(_ chunks: [ChunkReference], of group: GroupID, mayCache: Bool, isBackground: Bool, _ node: NodeServices)
         -> [FetchWant]
     {
@@ -85,7 +82,7 @@ extension ContentMover {
         var table = node.regionTable()
         let here = node.settings.region
         for region in table.regions where region != here {
-            // Nobody has measured throughput: 4 MiB each round trip is what a few flows of bulk transfer carry.
+            // Throughput is not measured. A few bulk flows carry about 4 MiB per round trip.
             let roundTrip = table.roundTrip(here, region)
             let rate = UInt64(4 << 20) * 1_000_000 / UInt64(max(1, roundTrip.inNanoseconds / 1_000))
             table.setLink(here, region, RegionLink(roundTrip: roundTrip, bytesPerSecond: min(rate, 125_000_000)))
@@ -94,7 +91,7 @@ extension ContentMover {
         let plan = FetchPlan(reader: node.settings.id, placement: placement, table: table)
         var others: [FetchSource] = []
         for region in table.nearestFirst(from: here) where record.policy.scope.mayHold(region) {
-            // One that drains, or had a replica under an earlier plan, may still hold it.
+            // A draining node, or one that had a replica under an earlier plan, may still have the chunk.
             let replicas = record.plan.replicas.filter { $0.region == region }.map(\.node)
             let rest = table.nodes(in: region).map(\.id).filter { !replicas.contains($0) }
             for peer in replicas + rest where peer != node.settings.id {
@@ -124,9 +121,9 @@ extension ContentMover {
         }
     }
 
-    // MARK: The machine
+    // MARK: Driving `ChunkFetches`
 
-    /// Gives the fetches an event, and resumes the requests whose fetches end. `isWithinRequest`: the request that waits is running.
+    /// Handles an event, and resumes the requests whose fetches end. `isWithinRequest`: the waiting request is the one that is running.
     mutating func driveFetches(_ event: FetchEvent, isWithinRequest: Bool = false, _ node: inout NodeServices) {
         for effect in fetcher.handle(event, now: node.now) {
             switch effect {
@@ -158,7 +155,7 @@ extension ContentMover {
         return table.regions.allSatisfy { region in table.nodes(in: region).allSatisfy { table.isAlive($0.id) } }
     }
 
-    /// A part of a transfer is here. One that was cancelled may go on bringing something.
+    /// Part of a transfer has arrived. A cancelled transfer may still deliver chunks.
     mutating func chunksArrived(_ token: WaitToken, _ chunks: [FetchedChunk], _ node: inout NodeServices) {
         guard let id = fetcher.transfer(token) else {
             driveFetches(.present(chunks.map(\.id)), &node)
@@ -167,7 +164,7 @@ extension ContentMover {
         driveFetches(.arrived(id, chunks), &node)
     }
 
-    /// A transfer is over; what it was asked for and is not missing is here.
+    /// A transfer has ended. Every requested chunk that is not `missing` has arrived.
     mutating func fetchEnded(_ token: WaitToken, missing: [ChunkID], _ node: inout NodeServices) {
         guard let id = fetcher.endTransfer(token) else { return }
         let lacking = Set(missing)
@@ -239,7 +236,7 @@ extension ContentMover {
                 hint: "it will be copied again"))
     }
 
-    /// Fetches all; the chunks that are nowhere are the result.
+    /// Fetches the chunks, and returns those that no node could supply.
     private mutating func fetchEach(
         _ wanted: [ChunkReference], of group: GroupID, _ node: inout NodeServices, _ progress: inout RequestProgress
     ) throws(Interrupt) -> [ChunkID] {
@@ -249,7 +246,7 @@ extension ContentMover {
         } catch {
             guard case .failure = error else { throw error }
         }
-        // Some of them are nowhere: each for itself, so that the others come and those have a name.
+        // Some chunks are unavailable. Fetching each separately identifies them, and lets the others arrive.
         var lacking: [ChunkID] = []
         var isWaiting = false
         var failed: Interrupt?
@@ -268,7 +265,7 @@ extension ContentMover {
         return lacking
     }
 
-    /// Bytes of a file beside the answer, from inline content or from chunks.
+    /// Attaches a file's bytes to the reply, from inline content or from chunks.
     mutating func deliver(
         _ content: ReadContent, offset: UInt64, of group: GroupID, number: Int = 0, _ node: inout NodeServices,
         _ progress: inout RequestProgress
@@ -328,7 +325,7 @@ extension FileFailure {
 }
 
 extension FetchFailure {
-    /// As `description`, without the name of the chunk.
+    /// Like `description`, without the chunk's id.
     var words: String {
         let list = tried.map { "\($0.node) \($0.reason)" }.joined(separator: ", ")
         return switch cause {

@@ -8,6 +8,9 @@ import Primitives
 // A chunk enters a region through one node, its gateway. Readers on all nodes of the region thus share one wide-area transfer.
 extension ContentMover {
     /// Has the gateways fetch the chunks that may not be in this region yet. After a failure or a timeout the caller fetches for itself.
+    ///
+    /// The caller waits up to 10 s in an on-demand region, during a change of regions, and for a background fetch. It waits up to 1 s if
+    /// the newest version is merely incomplete here, and otherwise not at all. A gateway never queries another.
     func awaitGateways(
         _ chunks: [ChunkReference], of group: GroupID, number: Int, isBackground: Bool, _ node: inout NodeServices,
         _ progress: inout RequestProgress
@@ -55,7 +58,7 @@ extension ContentMover {
         if isWaiting { throw .waiting }
     }
 
-    /// Sends one call to `node` for each `round`. Returns nil until it has ended, so that several nodes can be asked at once.
+    /// Sends one call to `peer` for each `round`. Returns nil until it has ended, so that several nodes can be asked at once.
     func ask(
         _ peer: NodeID, _ purpose: ContentRequest.Purpose, _ chunks: [ChunkReference], of group: GroupID, round: Int = 0,
         _ node: inout NodeServices, _ progress: inout RequestProgress

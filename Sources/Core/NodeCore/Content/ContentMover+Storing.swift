@@ -3,14 +3,14 @@ import FileServer
 import Namespace
 import Primitives
 
-/// Such bytes, between the runs of the request that copies them.
+/// The inline bytes of a range copy's source, kept between the runs of the request.
 struct InlineCopy {
-    /// None: nothing has to be stored.
+    /// Empty if nothing has to be stored.
     let bytes: [UInt8]
-    /// The change counter of the source that had them.
+    /// The source's change counter when the bytes were read.
     let change: UInt64
     var stage: StageID?
-    /// Until the stage is stored.
+    /// Set until the bytes are written to the stage.
     var buffer: BufferID?
 
     init(_ taken: CopiedRange) {
@@ -19,8 +19,7 @@ struct InlineCopy {
     }
 }
 
-// Copies of ranges: a change of names of content, whatever its length. Only inline bytes that no inline content of the target can
-// hold have to be stored first, as a chunk: 4 KiB at most.
+// Storing the content of batches and of range copies.
 extension ContentMover {
     /// Stores the payload of a batch, in which the content of `changes` begins at `offset`.
     ///
@@ -70,7 +69,8 @@ extension ContentMover {
         }
     }
 
-    /// Stores what `progress.inlineCopy` names; nil where that is nothing.
+    /// Stores `progress.inlineCopy` as a chunk; nil if it is empty. A range copy of any length only copies references. The exception is
+    /// inline bytes that do not fit the target's inline content: 4 KiB at most.
     func storeInlineCopy(_ number: Int, _ node: inout NodeServices, _ progress: inout RequestProgress) throws(Interrupt) -> InlineStandIn? {
         guard let copy = progress.inlineCopy, !copy.bytes.isEmpty else { return nil }
         let made = try node.step(Step(.buffer, number), &progress) { node, token in
@@ -99,7 +99,7 @@ extension ContentMover {
         return InlineStandIn(extents: extents, change: copy.change)
     }
 
-    /// The request is over, however it ended.
+    /// Call when the request ends, whatever its outcome.
     func releaseInlineCopy(_ progress: RequestProgress, _ node: inout NodeServices) {
         guard let copy = progress.inlineCopy, let buffer = copy.buffer, let stage = copy.stage else { return }
         node.emit(.dropStage(stage))
@@ -108,7 +108,7 @@ extension ContentMover {
 }
 
 extension Interrupt {
-    /// Somebody wrote to the source while its inline bytes were stored.
+    /// Turns a conflict into `busy`: the source was written while its inline bytes were being stored.
     var ofOvertakenCopy: Interrupt {
         guard case .failure(let failure) = self, failure.code == .conflict else { return self }
         return .failure(FileFailure(.busy, operation: failure.operation, object: failure.object, cause: failure.cause, hint: failure.hint))

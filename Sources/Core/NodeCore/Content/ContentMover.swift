@@ -23,7 +23,7 @@ struct ContentMover {
         }
     }
 
-    /// Begins to copy chunks that are durable here; the number names the placement.
+    /// Begins to copy chunks that are durable here. Returns the placement's id.
     mutating func place(_ chunks: [ChunkReference], of group: GroupID, _ node: inout NodeServices) -> UInt64? {
         guard !chunks.isEmpty, let wanted = node.placement(of: group) else { return nil }
         node.touches.record(chunks, for: group, now: node.now)
@@ -41,7 +41,7 @@ struct ContentMover {
         return wanted.scope.stores(node.settings.region) && !isLeaving
     }
 
-    /// Whether it was made for other nodes. It may count a copy on a node that has been removed since, or wait for one for ever.
+    /// Whether the plan or the nodes have changed since. The placement may then count a copy on a removed node, or wait for one forever.
     private func isOutdated(_ placement: Placement, _ node: NodeServices) -> Bool { placement.layout != node.layout(of: placement.group) }
 
     func areOutdated(_ placed: [UInt64]?, _ node: NodeServices) -> Bool {
@@ -60,7 +60,7 @@ struct ContentMover {
         }
     }
 
-    /// Sends again what failed a while ago, or what nobody has answered in time.
+    /// Fails the pushes that have timed out, and resends those whose retry is due.
     mutating func retryPushes(_ node: inout NodeServices) {
         pusher.failOverdue(now: node.now, &node.requests, into: &node.effects)
         // A push to a node that hangs fails only at its timeout; gossip notices sooner.
@@ -74,7 +74,7 @@ struct ContentMover {
         pusher.retry(usingSpares: isStalled, now: node.now, &node.requests, into: &node.effects)
     }
 
-    /// Waits until every placement named has changed for the better; called until `isEnough`.
+    /// Waits for progress of the first placement that is not `isEnough`. Returns once each one is, or has no pushes left.
     mutating func waitForPlacement(
         _ ids: [UInt64], _ node: inout NodeServices, _ progress: inout RequestProgress, until isEnough: (Placement) -> Bool
     ) throws(Interrupt) {
@@ -115,14 +115,14 @@ struct ContentMover {
         pusher.placements.values.filter { $0.pushesLeft > 0 && !$0.hasLeft(node.settings.region) }.map(\.chunks)
     }
 
-    // MARK: Copies that are kept for us
+    // MARK: Pins
 
-    /// After so long holders are told again what is in use, or asked again what they hold: a quarter of
-    /// the age at which they may take it for garbage, so that some may be lost on the way.
+    /// The interval at which chunks in use are pinned or offered again on their holders. It is a quarter of the grace period of garbage
+    /// collection, so that some messages may be lost.
     private func pinInterval(_ node: NodeServices) -> Duration { node.settings.garbage.grace / 4 }
 
-    /// Whether this node stood still, while it waited for these copies, for so long that holders may soon take them for garbage, or
-    /// have: it is asked again when the wait is over.
+    /// Whether this node stalled for so long while it waited for these copies that their holders may have collected them, or soon will.
+    /// Check it after the wait.
     func haveAged(_ placed: [UInt64], _ node: NodeServices) -> Bool {
         guard node.settings.mutant != .copiesTakenForFresh else { return false }
         return placed.contains { id in pusher.placements[id].map { !isCurrent($0, within: pinInterval(node) * 2, node) } ?? false }

@@ -2,13 +2,11 @@ import Consensus
 import Namespace
 import Primitives
 
-// Log entries that take long to decode or to apply. Jobs do both, on a copy of the machine.
+// Applying log entries and snapshots. A job decodes and applies a large entry, on a copy of the machine.
 //
-// Raft hands over no further entries until the last batch is reported as applied. So while a job runs, the replica is merely behind:
-// it votes, appends and serves its applied state, and whatever needs the entry waits for its index.
+// Raft hands over no further entries until the last batch is reported as applied. So while a job runs, the replica is merely behind: it
+// votes, appends and serves its applied state, and whatever needs the entry waits for its index.
 extension NodeState {
-    // MARK: Applying
-
     private mutating func beginApplying(_ entry: RaftEntry, to id: GroupID, following: [RaftEntry]) {
         guard let machine = node.groups.with(id, { $0.boxedMachine }) else { return }
         let token = node.requests.makeToken()
@@ -53,8 +51,6 @@ extension NodeState {
         for call in own { node.received(reply, to: call, from: node.settings.id, attachment: nil) }
     }
 
-    // MARK: Freeing
-
     /// Call before a replica's machine is dropped or replaced.
     mutating func discardMachine(of id: GroupID) {
         guard let machine = node.groups.with(id, { $0.boxedMachine }), let state = machine.value.files?.namespace else { return }
@@ -81,8 +77,8 @@ extension NodeState {
                 beginApplying(entry, to: id, following: Array(entries[(position + 1)...]))
                 break
             }
-            // The first entry of its own term: only now a leader has all that was granted before it. Who came with the entries since it
-            // was elected would have no lease, and hold its locks for ever, or count as silent.
+            // Only with the first entry of its own term has a leader applied all earlier grants. A lock holder from an entry applied since
+            // the election would otherwise have no lease, and keep its locks forever or count as silent.
             if entry.kind == .noop, node.groups.with(id, { $0.isLeader && $0.term == entry.term }) == true {
                 fileLeader.renewAllLeases(of: id, node)
             }
@@ -130,7 +126,7 @@ extension NodeState {
         return true
     }
 
-    /// `isReplaced` where a snapshot took the place of the state, so that nobody knows what is new in it.
+    /// `isReplaced`: a snapshot has replaced the state, so the individual changes are unknown.
     private mutating func afterApplying(_ id: GroupID, isReplaced: Bool = false) {
         guard let applied = node.groups.with(id, { $0.applied }) else { return }
         driveRaft(.group(id, .applied(index: applied)))
@@ -141,7 +137,7 @@ extension NodeState {
         if !node.groupHost.applying.contains(id) { saveSnapshotIfDue(id) }
     }
 
-    /// Answers those who wait until this node holds something, and now does.
+    /// Answers the `awaitApplied` calls whose index is now applied and durable here.
     private mutating func answerHolding() {
         let satisfied = node.incoming.waits.indices { node.holds($0.group, $0.index) }
         guard !satisfied.isEmpty else { return }
@@ -206,7 +202,7 @@ extension NodeState {
                 ($0.lag.incoming, $0.lag.awaited) = (OrderedTable(), OrderedTable())
             }
             driveRaft(.group(id, .snapshotReceived(metadata)))
-            // What the entries that it stands for named was never adopted.
+            // The chunks of the entries that the snapshot covers were never adopted.
             maintenance.expedite(node)
             afterApplying(id, isReplaced: true)
         case .snapshotSent(let id, let to, let ok): driveRaft(.group(id, .snapshotSendFinished(to: to, ok: ok)))

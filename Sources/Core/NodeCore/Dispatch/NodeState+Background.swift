@@ -2,7 +2,7 @@ import FileAPI
 import Membership
 import Primitives
 
-// Work of the node's own: nobody is answered, and a failure is tried again by whoever began it.
+// Dispatches background tasks and the chunk store's reports. No client waits for a task; the part that started it retries a failure.
 extension NodeState {
     mutating func performBackground(_ task: BackgroundWork, _ progress: inout RequestProgress) throws(Interrupt) {
         switch task {

@@ -3,6 +3,7 @@ import Consensus
 import FileAPI
 import Primitives
 
+// Begins changes of the catalog, and keeps this node's replicas and sessions in line with the applied catalog.
 extension NodeState {
     mutating func beginCatalogCheck() {
         if node.groupHost.catalogChecks.begin() { begin(.background(.checkCatalog), deadline: node.now + .seconds(10)) }
@@ -14,8 +15,8 @@ extension NodeState {
         for group in node.groupHost.departing.keys { if let record = node.catalog.filesystem(of: group) { follow(record) } }
     }
 
-    /// Ends what is left here of file systems that are gone. One that the catalog does not name any more
-    /// was purged if its number had been given out: numbers are never given out twice.
+    /// Removes the replicas of deleted file systems. A group that the catalog does not list was purged if its id has been allocated,
+    /// because ids are never reused.
     private mutating func removeDeletedGroups(among ids: [GroupID], _ state: CatalogState) {
         for id in ids where id != .catalog && node.groups.contains(id) {
             if let isStored = state.with(id, { $0.isStored }) {
@@ -70,8 +71,8 @@ extension NodeState {
             ? node.unsupported(.regionScopes, operation: action.operation, object: "regions") : nil
     }
 
-    /// Brings this node's groups in line with the catalog as applied here: those that commands have touched since the
-    /// last time, or all of them, where what is known was not learnt command by command.
+    /// Brings this node's groups in line with the applied catalog: those that commands have touched since the last call, or all of them if
+    /// the individual changes are unknown.
     mutating func catalogApplied(whole isWhole: Bool = false) {
         guard node.knowsCluster,
             let touches = node.groups.update(.catalog, { $0.machine.catalog.takeTouches() })
@@ -88,13 +89,13 @@ extension NodeState {
         if isWhole || touches.hasNodes || !touches.groups.isEmpty { mover.wakeOutdatedPlacements(&node) }
         if isWhole {
             for (_, record) in state.filesystems { follow(record) }
-            // A group of which the catalog has not spoken is kept: after a restart the end of the catalog's log is
-            // applied only when a leader is known. A group goes when the catalog says that it is deleted.
+            // A group that the catalog does not know yet is kept: after a restart the tail of the catalog's log is applied only once a
+            // leader is known. A group is removed only when the catalog shows that it is deleted.
             removeDeletedGroups(among: node.groups.keys, state)
             endSessionsOfDeleted(state)
         } else if !touches.groups.isEmpty {
             let touched = Set(touches.groups).sorted()
-            // In the order of a whole walk, so that what is known does not depend on how it was learnt.
+            // In the order of a full pass, so that the result does not depend on which path was taken.
             let records = touched.compactMap { state.filesystem(of: $0) }.sorted { $0.id < $1.id }
             for record in records { follow(record) }
             let hasDeleted = records.count < touched.count || !records.allSatisfy(\.isActive)
@@ -104,16 +105,15 @@ extension NodeState {
         }
     }
 
-    /// Starts, removes or steers this node's replica of one file system.
+    /// Starts, removes or updates this node's replica of one file system.
     private mutating func follow(_ record: FilesystemRecord) {
         // A halted replica has left Raft, and must not be started again.
         let running = node.raft.contains(record.group) || node.halt(of: record.group) != nil
         let planned = record.isStored && record.plan.contains(node.settings.id)
-        // A replica that the plan no longer names stays until the group does without it: its vote, and what
-        // only it holds, may be needed until then.
+        // A replica that the plan has dropped stays until the group has settled: its vote and its chunks may be needed until then.
         let leaving = record.isStored && !record.isSettled && (running || node.groupHost.hasRestored(record.group))
         if planned || leaving, !running, !node.isUnbound || node.groupHost.hasRestored(record.group) { startGroup(record) }
-        // One that was found on the disk and never began goes too: nobody would hear of it otherwise.
+        // A replica that was restored from disk and never started is removed too; nothing else would remove it.
         if planned || leaving {
             node.groupHost.endDeparture(record.group)
         } else if running || node.groups.contains(record.group), !record.isStored || node.groupHost.depart(record.group) {

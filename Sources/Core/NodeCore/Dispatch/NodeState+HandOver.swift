@@ -3,10 +3,10 @@ import Consensus
 import Membership
 import Primitives
 
-// Before a node stops it hands over what it leads, so that nobody waits for an election.
+// Leadership transfer before a shutdown, so that clients do not wait for an election.
 extension NodeState {
-    /// Hands every group that is led here to a voter that has everything, nearest to home first, and looks
-    /// again until none is left. The host bounds the wait.
+    /// Transfers each group led here to the most up-to-date voter, preferably in the leader's region. It repeats until no such group is
+    /// left; the host bounds the wait.
     mutating func handOver() {
         guard node.groupHost.isHandingOver else { return }
         var isOver = true

@@ -2,6 +2,7 @@ import Catalog
 import Membership
 import Primitives
 
+// The periodic work of all parts.
 extension NodeState {
     mutating func beginRoundIfDue() {
         if let limit = maintenance.beginRoundIfDue(node) { begin(.background(.confirmReplicas), deadline: node.now + limit) }

@@ -2,7 +2,7 @@ import Consensus
 import Membership
 import Primitives
 
-// SWIM's effects. Gossip advises: it tells Raft whom not to wait for, and the planner who is far.
+// Gossip, connections and messages from peers. Gossip is advisory: Raft uses it for reachability, and the planner for distances.
 extension NodeState {
     mutating func startGossip() { driveSWIM(.start) }
 
@@ -58,7 +58,7 @@ extension NodeState {
         }
     }
 
-    /// Once a second: what was measured goes to Raft, whose timers follow it.
+    /// Passes the measured round-trip times to Raft, which derives its timeouts from them.
     mutating func shareRoundTrips() {
         let measured = node.swim.roundTripsForTimeouts
         if !measured.isEmpty { driveRaft(.roundTrips(measured)) }
@@ -71,7 +71,7 @@ extension NodeState {
         ProgressReporter.report(to: peer, &node)
     }
 
-    /// Calls to a lost peer go elsewhere at once, or to it again when it is back.
+    /// Calls to a lost peer are redirected at once, or resent when it reconnects.
     mutating func peerLost(_ peer: NodeID) {
         driveRaft(.unreachable(peer))
         driveSWIM(.doubt(peer))

@@ -3,11 +3,11 @@ import Consensus
 import FileAPI
 import Primitives
 
-// The groups of this node: Raft's effects, proposals, what is applied, snapshots.
+// The life cycle of this node's replicas: restoring, starting and removing them, and changes of their Raft role.
 extension NodeState {
-    /// The region-spanning group that knows which file systems exist: every node has a replica.
+    /// The catalog's group spans all regions, and every node has a replica.
     private func initialCatalogConfiguration() -> RaftConfiguration {
-        // Who joins is told who votes, and campaigns only when the log says that it may.
+        // A joining node learns the voters from the log, and campaigns only once the log makes it one.
         guard !node.cluster.founders.isEmpty else { return .empty }
         let plan = node.catalogPlan()
         return RaftConfiguration(voters: plan.voters.map(\.node), learners: plan.learners.map(\.node))
@@ -23,8 +23,7 @@ extension NodeState {
         }
     }
 
-    /// Starts what the disk held; a file system's group whose configuration only the catalog knows
-    /// starts when the catalog has been applied up to it.
+    /// Starts the catalog's replica. A file system's replica starts once the applied catalog has its record, and so its configuration.
     mutating func startGroups() {
         if node.groups[.catalog] == nil {
             node.groups[.catalog] = HostedGroup(
@@ -45,7 +44,7 @@ extension NodeState {
         node.emit(.publish(.groupStarted(id, node.groups.with(id) { $0.filesystem } ?? nil)))
     }
 
-    /// Begins (or takes up again) the replica of a file system that the catalog says belongs here.
+    /// Starts or resumes a replica that the catalog assigns to this node.
     mutating func startGroup(_ record: FilesystemRecord) {
         let configuration = foundingConfiguration(record)
         if !node.groups.contains(record.group) {
@@ -147,8 +146,7 @@ extension NodeState {
         node.calls.leaderElected(leader, of: id, now: node.now)
     }
 
-    /// What is in the log may still be applied, and then its proposers are answered; but they are
-    /// told now, so that they ask the new leader. The stamp makes the second proposal harmless.
+    /// Appended proposals may still commit. Their proposers are redirected now, to retry at the new leader; stamps make that idempotent.
     private mutating func lostLeadership(_ id: GroupID, _ leader: NodeID?) {
         let waiting = node.groups.update(id) { $0.proposals.abandon() }
         for who in waiting ?? [] { node.answerProposer(who, .notLeader(leader)) }
@@ -168,15 +166,14 @@ extension NodeState {
         if id == .catalog { admission.bootstrapIfNeeded(&node) }
     }
 
-    /// What a group's log begins from. A replica of a group whose plan has changed since begins from
-    /// nothing and is told by the log, where the group's first leader wrote it: with the first plan it
-    /// might, together with others that begin anew, elect a leader without what was committed since.
+    /// The initial configuration of a group's log. After a change of plan it is empty, and the replica learns it from the entry that the
+    /// first leader wrote. With the founding plan, several empty replicas could elect a leader that lacks committed entries.
     private func foundingConfiguration(_ record: FilesystemRecord) -> RaftConfiguration {
         guard record.planRevision == 1, !node.groupHost.wasReplanned(record.group) else { return .empty }
         return RaftConfiguration(voters: record.foundingPlan.voters.map(\.node), learners: record.foundingPlan.learners.map(\.node))
     }
 
-    /// Leaders are wanted where most is written, else in the home region, on nodes that stay.
+    /// Prefers as leaders the planned voters in the region that writes most, or else in the home region.
     mutating func followPlan(_ record: FilesystemRecord) {
         let isCurrent = node.groups.with(record.group) {
             $0.preference?.revision == record.planRevision && $0.preference?.region == record.leaderRegion

@@ -2,7 +2,7 @@ import Catalog
 import FileAPI
 import Primitives
 
-/// What a request's program ended with.
+/// The result of a successful request.
 enum RequestOutcome {
     case session(SessionID)
     case value(FileValue)
@@ -11,7 +11,7 @@ enum RequestOutcome {
     case compound
 }
 
-// Running requests: begin, interrupt, resume, end, and the sweep that ends those whose time is over.
+// Running requests: admission, suspension, resumption, replies and deadlines.
 extension NodeState {
     /// Admits a request, or finishes it with the refusal.
     mutating func begin(_ kind: RequestKind, for client: UInt64? = nil, mark: SequenceMark? = nil, deadline: Instant) {
@@ -19,13 +19,13 @@ extension NodeState {
         finish(kind, progress: RequestProgress(), with: .failure(refusal))
     }
 
-    /// Runs what became runnable, and what that makes runnable, until nothing is.
+    /// Runs requests until none is runnable.
     mutating func runPending() {
         repeat {
             interpretPostponed()
             while let relay = mover.takeRelay() { begin(.background(.relay(relay)), deadline: node.now + .seconds(55)) }
             node.flushCalls()
-            // Most events leave nothing to run, and an array that is emptied while its copy lives is allocated anew.
+            // Most events leave nothing to run, and emptying an array that has a live copy would reallocate it.
             if node.requests.hasRunnable {
                 let batch = node.requests.takeRunnable()
                 // Several waits of one request that end together run it once.
@@ -165,7 +165,7 @@ extension NodeState {
         return "outcome unknown; check before retrying"
     }
 
-    /// Every 50 ms while anything waits: deadlines, and calls that are due again.
+    /// Runs every 50 ms while anything waits. Expires overdue requests, and resends calls and pushes that are due.
     mutating func sweep() {
         for key in node.requests.order {
             guard let record = node.requests.peek(key) else { continue }

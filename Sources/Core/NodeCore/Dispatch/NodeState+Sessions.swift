@@ -2,9 +2,9 @@ import Catalog
 package import FileAPI
 package import Primitives
 
+// Dispatches sessions and their operations to the part for their kind of file system.
 extension NodeState {
-    /// A file system that is unknown here may have been created or undeleted a moment ago elsewhere: the catalog's
-    /// leader is asked once before it is called missing.
+    /// An unknown file system may just have been created or undeleted elsewhere, so the node catches up with the catalog before it fails.
     mutating func performOpen(_ filesystem: FilesystemID, _ options: SessionOptions, _ progress: inout RequestProgress) throws(Interrupt)
         -> SessionID
     {
@@ -30,7 +30,6 @@ extension NodeState {
         volumes.closeSession(id, &node)
     }
 
-    /// Sessions that nobody used for their idle limit are ended.
     mutating func expireIdleSessions() {
         let time = node.now
         for id in node.sessions.keys(where: { $0.active == 0 && $0.lastUse + $0.options.idleLimit < time }) { closeSession(id) }
@@ -51,10 +50,10 @@ extension NodeState {
         return try Cloner.request(of: session, at: version, into: target, &node, &progress)
     }
 
-    /// The answer that the operation would come to if it went its whole way now; nil where that may take a wait, keeps something for later, or
-    /// fails. For sessions whose front end's clients look names up and read ahead themselves.
+    /// The result of an operation, computed without a request; nil if the operation might wait, would leave state behind, or fails. It is
+    /// for front ends whose clients do their own lookups and readahead, and must be called on the node's event loop.
     ///
-    /// It changes nothing. It is mutating because the state of a class would be copied, table by table, for a call that is not.
+    /// It changes nothing. It is `mutating` because a non-mutating call on a class's property would copy the state, table by table.
     package mutating func localAnswer(_ operation: FileOperation, in id: SessionID, now: Instant) -> LocalAnswer? {
         if case .asClient(let operation, let client) = operation {
             return remoteFiles.localAnswer(operation, for: client, in: id, now: now, node)
@@ -62,7 +61,7 @@ extension NodeState {
         return remoteFiles.localAnswer(operation, for: nil, in: id, now: now, node)
     }
 
-    /// It was given: the session is in use.
+    /// Call when a local answer was used. It counts as activity of the session.
     package mutating func noteLocalAnswer(in id: SessionID, now: Instant) {
         node.counters.operations += 1
         node.counters.compoundsServed += 1

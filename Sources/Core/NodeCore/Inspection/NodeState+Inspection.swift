@@ -5,7 +5,7 @@ import Membership
 package import Namespace
 package import Primitives
 
-// What the host may read between two events.
+// Queries that the host may make between two events.
 extension NodeState {
     package var settings: NodeSettings { node.settings }
     package var cluster: ClusterConfig { node.cluster }
@@ -38,23 +38,23 @@ extension NodeState {
         volumes.journalToWrite(of: session, after: place)
     }
 
-    /// A group that this node leads, and of whose voters the others alone are no majority.
+    /// Whether this node leads the group, and the other voters alone are no majority.
     package func needsOwnDisk(_ group: GroupID) -> Bool {
         guard let hosted = node.groups[group], hosted.isLeader else { return false }
         let voters = hosted.configuration.voters
         return (voters.count - 1) * 2 <= voters.count
     }
 
-    /// As of the group of this session's file system; false where there is no such session.
+    /// `needsOwnDisk` for the group of the session's file system; false if there is no such session.
     package func needsOwnDisk(_ session: SessionID) -> Bool { node.sessions[session].map { needsOwnDisk($0.group) } ?? false }
 
-    /// What this node has applied of a group, for a replica whose own snapshot is destroyed: everything in it is
-    /// committed, so it may be taken up as one that a leader sent. Nil where nothing is applied, or none is held here.
+    /// A group's applied state, for a replica whose snapshot is destroyed. All of it is committed, so it can be installed like a snapshot
+    /// from a leader. Nil if this node has no replica or has applied nothing.
     package func snapshot(of id: GroupID) -> (metadata: SnapshotMetadata, machine: GroupMachine)? {
         guard let group = node.groups[id], group.applied > 0, let metadata = node.raft.snapshotMetadata(of: id, at: group.applied) else {
             return nil
         }
-        // Digests are cached in pages that the copy shares: computed here, they are only read where it is encoded.
+        // Digests are cached in pages that the copy shares. Computing them here means that the encoding thread only reads them.
         _ = group.machine.digest
         return (metadata, group.machine)
     }
@@ -103,7 +103,7 @@ extension NodeState {
         node.catalogRecord(filesystem).flatMap { node.isUnfinishedClone($0) ? node.refuseUnfinished($0) : nil }
     }
 
-    /// Large changes on their way, as this node's replica has them; nil where it has none.
+    /// The uploads of large changes in progress; nil without a replica here.
     package func uploads(of filesystem: FilesystemID) -> CommitUploads? {
         machine(of: filesystem)?.files?.uploads
     }
@@ -120,7 +120,7 @@ extension NodeState {
         node.group(of: volume).flatMap { node.groups.with($0) { ($0.lag.joinedAt.keys, $0.version ?? VersionID(0)) } }
     }
 
-    /// How far this node has applied its log.
+    /// The applied index of the file system's log.
     package func applied(of filesystem: FilesystemID) -> UInt64 {
         node.group(of: filesystem).flatMap { node.groups.with($0) { $0.applied } } ?? 0
     }

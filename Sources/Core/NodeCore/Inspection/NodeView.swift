@@ -5,7 +5,7 @@ package import Namespace
 import Placement
 package import Primitives
 
-/// What a node shows of itself, copied between two events.
+/// The state of a node for status reports, copied between two events.
 package struct NodeView: Sendable {
     package struct Member: Sendable {
         package let record: MemberRecord
@@ -33,7 +33,7 @@ package struct NodeView: Sendable {
         package let to: RegionID
         package let median: Duration
         package let p90: Duration
-        /// The shortest of those round trips that are remembered: what the way takes when nothing is busy.
+        /// The shortest recorded round trip: the latency of the idle link.
         package let least: Duration
         package let samples: UInt64
     }
@@ -45,12 +45,12 @@ package struct NodeView: Sendable {
 }
 
 extension NodeState {
-    /// A file system as the replica here has it; nil where there is none.
+    /// The state of the local replica; nil if there is none.
     package func namespace(of filesystem: FilesystemID) -> NamespaceState? {
         node.group(of: filesystem).flatMap { node.groups[$0]?.machine.files?.namespace }
     }
 
-    /// The nodes that shall hold a chunk of a file system, whoever is away.
+    /// The targets of a chunk, whether or not they are alive.
     package func holders(of chunk: ChunkID, in filesystem: FilesystemID) -> [NodeID] {
         guard let record = node.catalogRecord(filesystem) else { return [] }
         let placement = ChunkPlacement(plan: record.plan, policy: record.policy, table: node.regionTable())

@@ -7,7 +7,7 @@ package import Primitives
 
 /// Describes what requests wait for, for status queries and for the error at a deadline. The text is bounded, and the same for the same state.
 enum WaitReport {
-    /// So many are shown, the oldest first.
+    /// The limit on reported waits. The oldest come first.
     static var waitsShown: Int { 100 }
 
     /// Requests of front ends that have waited for longer than this.
@@ -18,7 +18,7 @@ enum WaitReport {
             guard let record = node.requests.peek(key), now - record.began > limit else { continue }
             var session: SessionID?
             switch record.kind {
-            // A server's question that is answered when there is something to tell.
+            // A long poll, which is answered when there is a recall.
             case .operation(_, _, .client(.recalls), _): continue
             case .operation(_, let id, _, _): session = id
             case .open, .catalog: break
@@ -35,7 +35,7 @@ enum WaitReport {
 
     private static func short(_ text: String) -> String { text.utf8.count > 300 ? String(text.prefix(60)) + "…" : text }
 
-    // MARK: Of what
+    // MARK: The request's object
 
     private static func filesystem(of kind: RequestKind, _ node: NodeServices) -> FilesystemID? {
         switch kind {
@@ -47,7 +47,7 @@ enum WaitReport {
         }
     }
 
-    /// What a request is about, with the name of its file system.
+    /// The object of a request, with the name of its file system.
     static func object(of kind: RequestKind, _ node: NodeServices) -> String {
         guard let filesystem = Self.filesystem(of: kind, node) else { return kind.object }
         switch kind {
@@ -58,7 +58,7 @@ enum WaitReport {
         }
     }
 
-    // MARK: For what
+    // MARK: The reason for the wait
 
     /// What a request waits for: the first of its steps that have begun and not ended.
     static func waitingFor(_ record: RequestRecord, _ node: NodeServices, _ mover: ContentMover) -> String {
@@ -83,7 +83,7 @@ enum WaitReport {
         }
     }
 
-    /// Who was asked by the call that ends this wait, where it is a call to one node.
+    /// The destination of the call that ends this wait, if the call is to a fixed node.
     private static func fixedDestination(_ token: WaitToken, _ node: NodeServices) -> NodeID? {
         node.calls.pending.first { $0.value.token == token }?.value.fixed
     }
@@ -96,12 +96,12 @@ enum WaitReport {
         return outage.state == .lost ? outage : nil
     }
 
-    /// Who leads the group that a request needs, and which of its voters are alive.
+    /// Describes the leader of the group that a request needs, and which of its voters are alive.
     private static func describeLeader(_ kind: RequestKind, _ node: NodeServices) -> String {
         if let loss = Self.loss(of: kind, node) { return "\(loss.subject) is \(loss.condition)" }
         var id = GroupID.catalog
         var name = "the catalog"
-        // One that the catalog does not know yet is looked for there.
+        // For a file system that is unknown here, the request waits for the catalog.
         if let filesystem = Self.filesystem(of: kind, node), let own = node.group(of: filesystem) {
             (id, name) = (own, node.label(filesystem))
         }
@@ -116,7 +116,7 @@ enum WaitReport {
         return "\(leader); \(describeVoters(node.knownVoters(of: id), node))"
     }
 
-    /// `of its voters' regions (a, b, c), only a is alive`; where all vote in one region, their names.
+    /// For example `of its voters' regions (a, b, c), only a is alive`. If all voters are in one region, it names the nodes.
     private static func describeVoters(_ voters: [NodeID], _ node: NodeServices) -> String {
         guard !voters.isEmpty else { return "its voters are unknown to this node" }
         var regions: [RegionID] = []
@@ -146,10 +146,10 @@ enum WaitReport {
         }
     }
 
-    /// Which regions hold what a commit names, and which do not answer.
+    /// Describes which regions hold a commit's chunks, and which are unreachable.
     private static func describePlacement(_ token: WaitToken, _ node: NodeServices, _ mover: ContentMover) -> String {
         guard let entry = mover.placement(by: token) else { return "transfers are in flight" }
-        // Each look is bounded; a region that is away lacks the first chunk already.
+        // A prefix bounds the work. An unreachable region lacks the first chunk already.
         let copies = entry.copies.prefix(16_384)
         let regions = entry.rule.commit.regions.map(\.id)
         let holding = regions.filter { region in copies.allSatisfy { entry.rule.holding(copiesIn: $0).contains(region) } }
@@ -183,7 +183,7 @@ enum WaitReport {
         "\(name(peer, node)) in \(node.region(of: peer)?.name ?? "an unknown region")"
     }
 
-    /// At most twelve of them.
+    /// Joins at most twelve names.
     private static func list(_ names: [String]) -> String {
         names.prefix(12).joined(separator: ", ") + (names.count > 12 ? " and \(names.count - 12) more" : "")
     }
@@ -198,7 +198,7 @@ package struct RequestWait: Sendable, Hashable {
     package let filesystem: FilesystemID?
     /// Nil while it is being opened.
     package let session: SessionID?
-    /// What it waits for, in words.
+    /// A description of what it waits for.
     package let waitsFor: String
     package let waited: Duration
     /// Until the deadline.

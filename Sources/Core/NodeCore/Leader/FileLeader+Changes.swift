@@ -4,6 +4,7 @@ import FileServer
 import Namespace
 import Primitives
 
+// Writes and changes at the leader: stages, the durability of their chunks, and proposals.
 extension FileLeader {
     mutating func serveWrite(
         _ key: StageKey, _ offset: UInt64, _ length: UInt32, overwrites: Bool, number: Int, _ session: ServedSession, _ payload: Payload?,
@@ -43,7 +44,7 @@ extension FileLeader {
         if !progress.hasBegun(place) {
             let name = ServerStageKey(group: session.group, node: session.node, stage: key)
             guard node.groups[session.group]?.isLeader == true else {
-                // Stages ended with the leadership, between this compound's own write and now perhaps.
+                // Stages are dropped with the leadership, possibly after this compound's own write.
                 throw .failure(
                     FileFailure(
                         .unavailable, operation: "commit", object: "group \(session.group)", cause: FileFailure.Wording.leadershipMoved))
@@ -93,7 +94,7 @@ extension FileLeader {
         progress.compound.notePlaced()
     }
 
-    /// One change of the tree: proposed under the compound's stamp, answered when applied here.
+    /// Proposes one change of the tree under the compound's stamp, and returns its result once it is applied here.
     mutating func change(
         _ operation: NamespaceOperation, as owner: Credentials? = nil, _ number: Int, attempt: Int = 0, _ session: ServedSession,
         _ node: inout NodeServices, _ progress: inout RequestProgress
@@ -111,7 +112,7 @@ extension FileLeader {
         return try proposeServed(body, number, attempt: attempt, session, &node, &progress)
     }
 
-    /// Again where the log has refused it for a delegation, once that has ended.
+    /// Proposes a command. If the log refuses it because of a delegation, proposes it again once the delegation has ended.
     mutating func proposeServed(
         _ body: FilesCommand.Body, _ number: Int, attempt: Int = 0, _ session: ServedSession, _ node: inout NodeServices,
         _ progress: inout RequestProgress
@@ -140,7 +141,7 @@ extension FileLeader {
                 node.call(session.group, .propose(envelope: command.xdrBytes), fixed: node.settings.id, token: token)
             }
         } catch {
-            // A leader that hands over takes no proposals though it still leads.
+            // A leader refuses proposals during a leadership transfer.
             if case .failure(let failure) = error, failure.code == .unavailable { progress.compound.noteRefusedByRaft() }
             throw error
         }
@@ -156,7 +157,7 @@ extension FileLeader {
         switch result {
         case .failed(let failure): throw .failure(failure)
         case .attributes(var attributes):
-            // The log's results are the same on replicas of all ages, and so without it. It never changes.
+            // The log's results omit the birth time, so that they are the same on replicas of all versions. It never changes.
             attributes.born = try? served(session, node) { (tree) throws(FileFailure) in tree.inode(attributes.inode)?.born }
             return .attributes(attributes)
         case .registered(let registration): return .client(.registered(registration))
@@ -165,7 +166,7 @@ extension FileLeader {
         }
     }
 
-    /// At the leader: the recorded result of a marked change.
+    /// The recorded result of a marked change.
     func receipt(for mark: SequenceMark, from sender: LoggedSession, _ session: ServedSession, _ node: NodeServices) throws(Interrupt)
         -> FileResult
     {
@@ -183,20 +184,19 @@ extension FileLeader {
         return try reply(for: result, session, node)
     }
 
-    /// How often others may change the file between the look at it and the change of its size.
+    /// The limit on attempts, each of which fails if another client changes the file between the size check and the change.
     private static let allocationAttempts = 8
 
-    /// At the leader.
     mutating func serveAllocation(
         _ inode: InodeID, _ offset: UInt64, _ length: UInt64, extend: Bool, _ number: Int, _ session: ServedSession,
         _ node: inout NodeServices, _ progress: inout RequestProgress
     ) throws(Interrupt) -> FileResult {
-        // Under a stamp the log would answer each attempt as the first one. Made twice the change is refused by itself.
+        // With a stamp, the log would return the first attempt's result for every attempt. A duplicate fails its own condition.
         var session = session
         session.stamp = nil
         for attempt in 0..<Self.allocationAttempts {
-            // What is under way was looked at before. Where it has to be proposed once more, for a delegation, it is refused and looked at
-            // again: no file has this change counter.
+            // A proposal in flight was planned in an earlier run. If a delegation forces another proposal, this placeholder is refused,
+            // because no file has change counter 0, and the next attempt plans again.
             var change = NamespaceOperation.setAttributes(inode: inode, patch: AttributePatch(ifChangeID: 0))
             if !progress.hasBegun(Step(.propose, number, attempt: attempt)) {
                 let state = node.groups.with(session.group) { $0.machine.files?.namespace } ?? nil
@@ -213,7 +213,7 @@ extension FileLeader {
             FileFailure(.busy, operation: "allocate", object: "\(inode)", cause: "other clients keep changing the file", hint: "try again"))
     }
 
-    /// The check for a change of a network file system, at its leader: the client's node may have no replica.
+    /// The leader checks the file limit, because the client's node may have no replica.
     private func checkFileLimit(for change: NamespaceOperation, _ session: ServedSession, _ node: NodeServices) throws(Interrupt) {
         let left = session.filesLeft
         guard left < .max, let tree = node.liveTree(of: session.group), left < NewFiles.most(in: tree) else { return }
@@ -221,7 +221,7 @@ extension FileLeader {
         throw .failure(node.fileLimitFailure("create", session.context.filesystem.description))
     }
 
-    /// COPY and CLONE at the leader of a network file system.
+    /// COPY and CLONE.
     mutating func serveRangeCopy(
         _ source: InodeID, _ target: InodeID, _ copy: RangeCopy, _ number: Int, _ session: ServedSession, _ node: inout NodeServices,
         _ mover: inout ContentMover, _ progress: inout RequestProgress

@@ -4,8 +4,7 @@ import FileServer
 import Namespace
 import Primitives
 
-// The server of a network file system: compounds executed in order at the leader, each read
-// linearizable by Raft's read index, each change one entry of the group's log.
+// Executes the requests of a compound.
 extension FileLeader {
     mutating func execute(
         _ compound: Compound, stamp: ClientStamp?, from peer: NodeID, payload: Payload?, filesLeft: UInt64, _ node: inout NodeServices,
@@ -17,7 +16,7 @@ extension FileLeader {
                     .stale, operation: "compound", object: compound.filesystem.description, cause: "the file system has been deleted",
                     hint: "a new file system with the same name is a different file system"))
         }
-        // Reading what is applied here is only right while this node leads.
+        // The applied state is current only after a read index.
         let index = try node.readIndex(group, Step(.readIndex), &progress)
         try node.waitApplied(group, index, Step(.applied), &progress)
         if node.isClone(compound.filesystem), let record = node.catalogRecord(compound.filesystem),
@@ -47,7 +46,7 @@ extension FileLeader {
             do {
                 result = try serve(compound.requests[number], number: number, session, payload, &node, &mover, &progress)
             } catch .failure(let failure) {
-                // Whoever leads now will execute it again, under the same stamp.
+                // The new leader will execute it again, under the same stamp.
                 if failure.code == .unavailable, progress.compound.isRefusedByRaft || node.groups[group]?.isLeader != true {
                     throw .failure(failure)
                 }
@@ -129,7 +128,7 @@ extension FileLeader {
                     try tree.fileExtents(of: inode, from: offset, limit: limit)
                 })
         case .make(let directory, let name, let object):
-            // Whoever waits for a lock file to go away tries again and again: that is no entry of the log each time.
+            // A client that polls for a lock file must not add a log entry with each attempt.
             if !progress.hasBegun(Step(.propose, number)) {
                 try served(session, node) { (tree) throws(FileFailure) in try tree.refuseTaken(name, in: directory, for: object) }
             }
@@ -195,7 +194,7 @@ extension FileLeader {
     func served<Result>(_ session: ServedSession, _ node: NodeServices, _ body: (NamespaceTree) throws(FileFailure) -> Result)
         throws(Interrupt) -> Result
     {
-        // By one reference: the group and its machine have dozens of tables.
+        // Through the box, to avoid copying the dozens of tables of the group and its machine.
         guard let machine = node.groups.with(session.group, { $0.boxedMachine }), var tree = machine.value.files?.namespace.tree else {
             throw .failure(FileFailure(.stale, operation: "use", object: "group \(session.group)", cause: "it is no longer on this node"))
         }
@@ -208,7 +207,7 @@ extension FileLeader {
         do { return try body(tree) } catch { throw .failure(error) }
     }
 
-    /// What a read shall give is settled once: the file may change while chunks are fetched.
+    /// Resolves a read's content once, because the file may change while its chunks are fetched.
     private func contentOnce(
         _ inode: InodeID, _ offset: UInt64, _ length: UInt32, _ number: Int, _ session: ServedSession, _ node: NodeServices,
         _ progress: inout RequestProgress

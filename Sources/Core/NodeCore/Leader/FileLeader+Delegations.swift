@@ -2,28 +2,27 @@ import FileAPI
 import FileServer
 import Primitives
 
-// Delegations of NFS clients at the leader of their file system (RFC 8881 §10.4). They are in the replicated state; here is what
-// the leader knows of those that are wanted back. Another leader begins anew with the next request that they are in the way of.
+// Granting and recalling delegations (RFC 8881 §10.4).
 extension FileLeader {
-    /// How long a compound waits before it is answered that it may come again. Short: clients that wait for each other's
-    /// delegations need free slots of their sessions to give them back.
+    /// How long a compound waits for a recall before its client must retry. It is short, because clients that wait for each other's
+    /// delegations need free session slots to return them.
     private static let recallTimeout = Duration.seconds(2)
 
-    /// A client that its server calls alive, and whose delegation has not come back after so long, ends: the server itself takes it
-    /// after twice a lease.
+    /// A client whose lease is still renewed is expired if it has not returned a delegation after this long. Its NFS server normally
+    /// revokes the delegation earlier, after two lease periods.
     private static let recallLimit = Duration.seconds(240)
 
-    /// How long a server's question is kept when there is nothing to tell. Below the time after which calls are sent again.
+    /// The duration of a server's long poll for recalls. It is below the timeout after which calls are resent.
     private static let watchLimit = Duration.seconds(4)
 
-    // MARK: Whoever is in the way
+    // MARK: Conflicting requests
 
-    /// Before anything of a compound is done: what would break a delegation waits for it, and if that takes long nothing has happened.
+    /// Waits for the delegations that conflict with a compound. It precedes all requests, so a timeout leaves nothing half done.
     mutating func awaitDelegations(
         for requests: [FileRequest], of group: GroupID, _ node: inout NodeServices, _ progress: inout RequestProgress
     ) throws(Interrupt) {
         guard !progress.compound.isClearOfDelegations else { return }
-        // For each compound, of all file systems: by one reference, and where nothing is delegated no more is looked at.
+        // Every compound passes here, so this copies nothing, and stops early if there are no delegations.
         guard let machine = node.groups.with(group, { $0.boxedMachine }), machine.value.files?.delegations.isEmpty == false,
             let inode = machine.value.files?.delegated(inTheWayOf: requests)
         else {
@@ -38,8 +37,8 @@ extension FileLeader {
         throw .waiting
     }
 
-    /// The same for an entry that the log has refused: a delegation was granted after the look for them. By then things may have been
-    /// done that can not be done twice, so that it waits until its deadline.
+    /// Waits for a delegation that was granted after the compound's check, and made the log refuse its entry. The compound may have done
+    /// steps that are not idempotent by then, so it waits until its deadline.
     mutating func awaitDelegations(for body: FilesCommand.Body, of group: GroupID, _ node: inout NodeServices) throws(Interrupt) {
         let found = node.groups.with(group) { $0.machine.files?.delegated(inTheWayOf: body) } ?? nil
         guard let inode = found else { return }
@@ -48,36 +47,36 @@ extension FileLeader {
         throw .waiting
     }
 
-    /// Who leads now is asked by whoever asked here.
+    /// The failure makes the caller retry at the new leader.
     private func requireLeader(of group: GroupID, _ node: NodeServices) throws(Interrupt) {
         guard node.groups.with(group, { $0.isLeader }) != true else { return }
         throw .failure(FileFailure(.unavailable, operation: "recall", object: "group \(group)", cause: FileFailure.Wording.leadershipMoved))
     }
 
-    /// Wants a file back for the request that is being run.
+    /// Recalls a file's delegations for the running request.
     private mutating func recall(_ inode: InodeID, of group: GroupID, _ node: inout NodeServices) {
         let term = node.groups.with(group) { $0.term } ?? 0
         let began = recalls.recall(inode, in: group, term: term, now: node.now, &node.requests)
         endSilentHolders(of: inode, group, askedSince: began, &node)
     }
 
-    /// Clients whose lease is over have nothing that others want (courtesy, RFC 8881 §8.4.3). Their registrations end with all that they
-    /// have, and whoever waits is run again with that entry.
+    /// Expires the holders whose lease has run out, now that their state conflicts (courtesy, RFC 8881 §8.4.3). The entry that ends a
+    /// registration releases all its state, and resumes the waiting requests.
     private mutating func endSilentHolders(of inode: InodeID, _ group: GroupID, askedSince began: Instant, _ node: inout NodeServices) {
         let holders = node.groups.with(group) { Array($0.machine.files?.delegations.holders(of: inode) ?? []) } ?? []
         for holder in holders {
             let key = ServerSessionKey(group: group, node: holder.node, session: SessionID(holder.name.client))
             guard leaseLeft(key, node) == .zero || began + Self.recallLimit < node.now else { continue }
-            // Under way already.
+            // Its expiry is already in flight.
             if let revoked = leases.revokedAt(key), revoked + .seconds(30) > node.now { continue }
             leases.revoke(key, now: node.now)
             node.proposeInBackground(.endSession(holder.node, key.session), to: group, onlyAsLeader: true, within: .seconds(30))
         }
     }
 
-    // MARK: Servers
+    // MARK: Requests of NFS servers
 
-    /// A server asks for a delegation for its client.
+    /// Grants a delegation to a server's client.
     mutating func serveDelegate(
         _ wanted: HeldDelegation, _ request: NFSClientRequest, _ number: Int, _ session: ServedSession, _ node: inout NodeServices,
         _ progress: inout RequestProgress
@@ -93,7 +92,7 @@ extension FileLeader {
         return try proposeServed(.client(session.node, request), number, session, &node, &progress)
     }
 
-    /// A server waits to be told which delegations of its clients are wanted back.
+    /// A server's long poll for the recalls of its clients' delegations.
     mutating func serveRecalls(after: UInt64, _ session: ServedSession, _ node: inout NodeServices, _ progress: inout RequestProgress)
         throws(Interrupt) -> FileResult
     {
@@ -111,7 +110,7 @@ extension FileLeader {
     private func recalledDelegations(after: UInt64, by peer: NodeID, in group: GroupID, _ node: NodeServices) -> NFSRecalls {
         var found = NFSRecalls(wanted: [], last: after)
         for (number, inode) in recalls.recalled(in: group, after: after) {
-            // With the holders of one file more it is below what an answer may have.
+            // The holders of one more file still fit the size limit of a reply.
             guard found.wanted.count < 1_024 else { break }
             let holders = node.groups.with(group) { Array($0.machine.files?.delegations.holders(of: inode) ?? []) } ?? []
             found.wanted += holders.filter { $0.node == peer }.map { NFSRecalls.Wanted(inode: inode, name: $0.name) }

@@ -2,10 +2,10 @@ import FileAPI
 import FileServer
 import Primitives
 
-// Clients of NFS servers at the leader of their file system. Their locks outlive the server's sessions, and end only where they are
-// silent and somebody else asks for what they hold (courtesy, RFC 8881 §8.4.3), or after a day.
+// Locks, share reservations and registrations of NFS clients. Their locks outlive the server's sessions. A silent client loses them only to
+// a conflicting request (courtesy, RFC 8881 §8.4.3), or after a day.
 extension FileLeader {
-    /// A new leader gives each client a whole lease.
+    /// A new leader gives each client a full lease.
     mutating func leaseClients(of group: GroupID, _ node: NodeServices) {
         let clients = node.groups.with(group) { $0.machine.files?.nfsClients.entries ?? [] } ?? []
         for client in clients {
@@ -24,7 +24,7 @@ extension FileLeader {
             && leaseLeft(ServerSessionKey(group: group, node: owner.node, session: owner.session), node) == .zero
     }
 
-    /// What stands in the way of a lock; what a silent client holds does not.
+    /// The lock that conflicts with the requested one. Locks of silent clients do not count.
     func conflictingLock(_ group: GroupID, _ inode: InodeID, _ range: LockRange, exclusive: Bool, _ owner: LockOwner, _ node: NodeServices)
         -> HeldLock?
     {
@@ -32,7 +32,7 @@ extension FileLeader {
         return found.flatMap { isSilent($0.owner, group, node) ? nil : $0 }
     }
 
-    /// Ends the silent clients that hold what is asked for, one after the other; more than eight wait for the next attempt.
+    /// Expires the silent clients with conflicting locks, one at a time. Any beyond eight are left to the next attempt.
     private mutating func endSilentHolders(
         _ group: GroupID, _ inode: InodeID, _ range: LockRange, exclusive: Bool, _ owner: LockOwner, _ number: Int,
         _ node: inout NodeServices, _ progress: inout RequestProgress
@@ -40,7 +40,7 @@ extension FileLeader {
         try endSilentHolders(group, number, &node, &progress) { $0.locks.conflict(inode, range, exclusive: exclusive, owner: owner)?.owner }
     }
 
-    /// `next`: who is in the way.
+    /// `next` returns the next conflicting owner.
     private mutating func endSilentHolders(
         _ group: GroupID, _ number: Int, _ node: inout NodeServices, _ progress: inout RequestProgress, next: (FilesMachine) -> LockOwner?
     ) throws(Interrupt) {
@@ -52,8 +52,7 @@ extension FileLeader {
                 guard let holder = node.groups.with(group, { $0.machine.files.flatMap(next) }) ?? nil, isSilent(holder, group, node) else {
                     return
                 }
-                // From now on it is told that it is gone: a renewal that came behind this would be believed, and its locks granted
-                // to another.
+                // Renewals are rejected from now on. Otherwise a later one would succeed although the client's locks go to another.
                 let key = ServerSessionKey(group: group, node: holder.node, session: holder.session)
                 leases.revoke(key, now: node.now)
                 silent = holder
@@ -118,7 +117,7 @@ extension FileLeader {
 
     // MARK: Share reservations
 
-    /// So servers learn that their clients' opens are to be told, and without it that they need not be any more.
+    /// While any client denies access, the reply instructs servers to report their clients' opens. A plain reply lets them stop.
     private func withShareDenials(_ reply: NFSClientReply, _ session: ServedSession, _ node: NodeServices) -> FileResult {
         guard let files = node.groups.with(session.group, { $0.machine.files }) ?? nil, files.nfsClients.hasDeniers,
             node.speaks(Message.sharingVersion, with: session.node)
@@ -127,7 +126,7 @@ extension FileLeader {
         return .client(.amongDeniers(reply, untold: untold.map(\.number)))
     }
 
-    /// What is refused is no entry of the log: clients ask again and again.
+    /// A refused request adds no log entry, because clients poll.
     private mutating func serveShare(
         _ request: ShareRequest, _ number: Int, _ session: ServedSession, _ node: inout NodeServices, _ progress: inout RequestProgress
     ) throws(Interrupt) -> FileResult {

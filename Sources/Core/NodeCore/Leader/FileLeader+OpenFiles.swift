@@ -23,7 +23,7 @@ extension FileLeader {
         return .bytes([])
     }
 
-    /// OPEN by inode. What has no name any more is there for those who have it open already: others shall look the name up.
+    /// OPEN by inode. An unlinked file is available only to clients that have it open already; others must look up the name again.
     func serveOpen(_ inode: InodeID, _ session: ServedSession, _ node: NodeServices) throws(Interrupt) -> FileResult {
         let file = try served(session, node) { (tree) throws(FileFailure) in try tree.file(inode) }
         guard file.links > 0 else {
@@ -33,7 +33,7 @@ extension FileLeader {
         return .attributes(file)
     }
 
-    /// Once a minute, at the leader.
+    /// Releases the expired holds of the groups led here, once a minute.
     func endHolds(_ node: inout NodeServices) {
         guard node.now.nanoseconds / 1_000_000_000 % 60 == 0 else { return }
         let current = holder(node)
@@ -60,7 +60,7 @@ extension FileLeader {
         }
     }
 
-    /// As `served`, for the content of a file that may have been removed while open.
+    /// Like `served(_:_:_:)`, for the content of a file that may have been removed while open.
     func served<Result>(
         contentOf inode: InodeID, _ session: ServedSession, _ node: NodeServices, _ body: (NamespaceTree) throws(FileFailure) -> Result
     ) throws(Interrupt) -> Result {

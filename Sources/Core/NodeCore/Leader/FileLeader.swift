@@ -28,8 +28,8 @@ struct FileLeader {
         }
     }
 
-    /// Every holder of a lock gets a whole lease from the new leader (the grace of RFC 8881 §8.4.2 without its waiting: the locks
-    /// themselves are in the replicated state).
+    /// A new leader gives every lock holder a full lease. This is the grace period of RFC 8881 §8.4.2 without the wait, because the locks
+    /// are in the replicated state.
     mutating func renewAllLeases(of id: GroupID, _ node: NodeServices) {
         if let locks = node.groups.with(id, { $0.machine.files?.locks }) ?? nil {
             for holder in locks.holders {

@@ -39,7 +39,9 @@ extension ChunkMaintenance {
         }
     }
 
-    /// Stores what the read cache has of volumes whose replicated regions have lost all their nodes: it may be the last copy.
+    /// Stores what the read cache has of volumes whose replicated regions have lost all their nodes: it may be the last copy. Such a chunk
+    /// is then a surplus copy. Without disk space it stays cached, even if its volume is deleted or excluded, and each round tries again.
+    /// `atoll gc` warns until then. While such a volume has no replica here, the round deletes nothing.
     mutating func keepLastCopies(_ node: inout NodeServices) {
         let cached = node.catalog.filesystems.values.filter { $0.isStored && $0.policy.scope.onDemand.contains(node.settings.region) }
         guard !cached.isEmpty else { return }

@@ -4,6 +4,7 @@ import Membership
 import Placement
 import Primitives
 
+// Adopting and repairing missing chunks, and serving peers' requests about content.
 extension ChunkMaintenance {
     /// Fails a background fetch for a volume whose regions are changing if it would fill the disk. The caller tries again later.
     private mutating func requireSpaceToMove(
@@ -22,13 +23,12 @@ extension ChunkMaintenance {
         progress.background.hasSpace = true
     }
 
-    /// Chunks that a command named: those that placement wants here are looked for when the pushes had
-    /// their time, and fetched where they did not come.
+    /// Queues the chunks that an entry references and that belong here. Those that no push has delivered after a delay are fetched.
     mutating func adopt(_ chunks: [ChunkReference], of group: GroupID, by wanted: ChunkTargets, _ node: NodeServices) {
         adoptOwn(chunks.filter { wanted.contains($0.id) }, of: group, node)
     }
 
-    /// As `adopt`, for chunks that are known to belong here.
+    /// Like `adopt`, for chunks that are known to belong here.
     mutating func adoptOwn(_ chunks: [ChunkReference], of group: GroupID, _ node: NodeServices) {
         if !chunks.isEmpty, !rounds.adoptions.add(chunks, of: group, now: node.now) { expedite(node) }
     }
@@ -46,16 +46,16 @@ extension ChunkMaintenance {
         try mover.fetch(wanted, of: group, number: 0, isBackground: true, &node, &progress)
     }
 
-    /// Looks for what commands named a few seconds ago.
+    /// Audits the chunks that entries referenced a few seconds ago.
     mutating func beginAdoptions(_ node: inout NodeServices) {
         while let adoption = rounds.adoptions.takeDue(now: node.now) {
             rounds.adoptions.beginAudit(adoption, token: node.requests.makeToken(), into: &node.effects)
         }
     }
 
-    /// The first chunks of an adoption: what is missing is waited for while pushes move, and fetched when they do not.
+    /// Handles the audit of an adoption's first chunks. It waits for missing ones while pushes make progress, and fetches them otherwise.
     private mutating func adoptionAudited(_ adoption: AdoptionQueue.Adoption, _ missing: [ChunkReference], _ node: inout NodeServices) {
-        // What is missing of a file system that was deleted meanwhile has been swept.
+        // The missing chunks of a file system that was deleted meanwhile have been swept.
         guard
             node.groups.contains(adoption.group)
                 || node.isSpread(adoption.group) && node.withRecord(of: adoption.group, { $0.isStored }) == true
@@ -75,11 +75,11 @@ extension ChunkMaintenance {
         if !rest.chunks.isEmpty { rounds.adoptions.beginAudit(rest, token: node.requests.makeToken(), into: &node.effects) }
     }
 
-    /// What the store lacks of what it was asked for.
+    /// Handles the result of an audit: the chunks that the store lacks.
     mutating func audited(_ token: WaitToken, _ missing: [ChunkReference], _ node: inout NodeServices) {
         if let adoption = rounds.adoptions.endAudit(token) { return adoptionAudited(adoption, missing, &node) }
         guard let group = rounds.endAudit(token) else {
-            // A request asked.
+            // The audit is a step of a request.
             node.resolve(token, missing.isEmpty ? .done : .missing(missing.map(\.id)))
             return
         }
@@ -93,7 +93,7 @@ extension ChunkMaintenance {
         node.armMaintenanceTimer()
     }
 
-    /// Fetches the next of what is missing: one batch of a group at a time, and no more bytes a second than is set.
+    /// Fetches the next missing chunks: one batch of one group at a time, within the configured repair bandwidth.
     mutating func repair(_ node: inout NodeServices) {
         let rate = node.settings.upkeep.repairBytesPerSecond
         guard let batch = rounds.repairs.beginBatch(bytesPerSecond: rate, now: node.now) else { return }

@@ -3,10 +3,9 @@ import Namespace
 import Placement
 import Primitives
 
-// The second half of a round of upkeep: what is stored and nobody names goes. And the end of deleted
-// file systems, whose names are the first that nobody names any more.
+// The phases of a maintenance round: confirming, scanning and sweeping.
 extension ChunkMaintenance {
-    /// One turn: the next page of stored names, or the next batch of those to be deleted.
+    /// One turn of the sweep: lists the next page of stored chunks, or deletes the next batch.
     mutating func sweepTurn(_ node: inout NodeServices) {
         if awaitsAdoption(node) { node.touches.noteUnrecorded(at: node.now) }
         guard rounds.prepareSweepTurn(node.touches) else { return }
@@ -22,17 +21,15 @@ extension ChunkMaintenance {
         }
     }
 
-    // MARK: Confirming
-
-    /// Brings the replicas here to a state that holds all that was committed when the round began.
-    /// A group whose leader does not answer is left out of the confirmed groups.
+    /// Brings the local replicas up to everything that was committed when the round began. A group whose leader does not answer stays
+    /// unconfirmed.
     mutating func performConfirmation(_ node: inout NodeServices, _ progress: inout RequestProgress) throws(Interrupt) {
         try node.catchUp(with: .catalog, &progress)
         if progress.background.beginQueries() {
             let stored = node.catalog.filesystems.values.filter { $0.isStored && hasFiles($0.group, node) }.map(\.group)
             rounds.confirmCatalog(groups: stored, now: node.now)
         }
-        // Many are asked at the same time, and all of those looked at again with each answer: so not all of thousands.
+        // Each answer runs the request again over all groups in flight, so thousands of groups are queried in batches.
         while let first = progress.background.groupsQueried, first < rounds.groups.count {
             let last = min(first + Self.confirmedAtOnce, rounds.groups.count)
             var isWaiting = false
@@ -66,7 +63,7 @@ extension ChunkMaintenance {
         }
     }
 
-    /// What is missing is fetched whether or not the round may sweep.
+    /// Begins the scan. Missing chunks are fetched whether or not the round may sweep.
     mutating func finishConfirmation(pinned: PinnedChunks, _ node: inout NodeServices) {
         guard rounds.phase == .confirming else { return }
         let stale = unconfirmedReplicas(node)
@@ -99,7 +96,7 @@ extension ChunkMaintenance {
         node.armMaintenanceTimer()
     }
 
-    /// Who is away for a while only keeps its place.
+    /// The region table in which a node that is only briefly absent counts as alive, and so keeps its chunks.
     func regionTableWithGrace(_ node: NodeServices) -> Catalog.RegionTable {
         var table = node.regionTable()
         for peer in table.nodes where !peer.isAlive {

@@ -4,8 +4,8 @@ import Primitives
 /// Keeps this node's chunk store in line with its replicas: it fetches what is missing, and deletes what nothing references.
 ///
 /// A periodic round (`ChunkUpkeep`) has three phases. It *confirms* that the replicas are current, *scans* their references to mark and
-/// audit chunks, and *sweeps* the unmarked ones that nobody has touched within the grace period. Between rounds it *adopts* the chunks
-/// that each applied entry references. See docs/internals/storage.md.
+/// audit chunks, and *sweeps* the unmarked ones that were not touched within the grace period. Between rounds it *adopts* the chunks that
+/// each applied entry references. See docs/internals/storage.md.
 struct ChunkMaintenance {
     var rounds: ChunkUpkeep
     var moveBudget = MoveBudget()
@@ -64,7 +64,7 @@ struct ChunkMaintenance {
         return rounds.isRequested ? .seconds(10) : .seconds(60)
     }
 
-    /// Something is known to be missing: the next round is soon.
+    /// Schedules the next round within a second. Call when a chunk may be missing.
     mutating func expedite(_ node: NodeServices) { rounds.hasten(to: node.now + .seconds(1)) }
 
     var needsTurn: Bool { rounds.phase == .scanning || rounds.phase == .sweeping || rounds.repairs.hasWaiting }

@@ -55,8 +55,8 @@ extension Expiry {
         node.changeCatalog(.emptyTrash(TrashDisposal(chosen.map(\.id), asOf: node.catalog.appliedIndex, reason: reason)))
     }
 
-    /// The catalog's leader ends the records of file systems that were deleted a while ago. A node that
-    /// was away all the time removes its replica when it hears of it.
+    /// The catalog's leader purges the records of file systems that were deleted `purgeDelay` ago. A node that was down throughout removes
+    /// its replica when it applies the purge.
     static func purgeDeleted(_ node: inout NodeServices) {
         guard node.now.nanoseconds / 1_000_000_000 % 5 == 0, node.groups.with(.catalog, { $0.isLeader }) == true else { return }
         let time = node.wallTime
@@ -64,7 +64,6 @@ extension Expiry {
             guard case .deleting(let at, _) = record.state else { return false }
             return time.nanoseconds - at.nanoseconds >= node.settings.upkeep.purgeDelay.inNanoseconds
         }
-        // A bounded number at a time.
         for id in due.prefix(64) {
             let command = CatalogCommand(at: node.wallTime, by: "node \(node.settings.id)", action: .purgeFilesystem(id))
             node.propose(.catalog, command.xdrBytes, answering: .nobody)

@@ -27,7 +27,7 @@ enum Expiry {
         node.propose(.catalog, command.xdrBytes, answering: .nobody)
     }
 
-    /// Parts of commits that will never be published: their age is counted in ticks of the group's leader.
+    /// Expires the parts of commits that will never be published. Their age is counted in ticks that the group's leader proposes.
     static func expireUploads(_ node: inout NodeServices) {
         for id in node.groups.keys(where: { $0.tickAt != nil || $0.isLeader && $0.hasUploads }) {
             guard node.groups.with(id, { $0.isLeader && $0.hasUploads }) == true else {

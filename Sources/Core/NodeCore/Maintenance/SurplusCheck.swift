@@ -3,6 +3,7 @@ import Placement
 import Primitives
 
 /// Referenced chunks that belong on other nodes (docs/internals/storage.md#surplus-copies).
+/// A draining node of a replicated region keeps its copies until it is removed.
 struct SurplusCheck {
     /// Chunks that the holders read for one call.
     static let batchSize = 64

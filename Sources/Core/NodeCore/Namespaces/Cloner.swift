@@ -10,7 +10,7 @@ package import Primitives
 ///
 /// Only metadata is copied. The source's leader reads the tree, has the clone's nodes fetch the chunks, and uploads the tree to the clone's log.
 enum Cloner {
-    /// A node has 50 s for them: 16 MiB or so.
+    /// Chunks per call, about 16 MiB. The node has 50 s to fetch them.
     private static var gatheredAtOnce: Int { 64 }
 
     private static var gathersInFlight: Int { 8 }
@@ -19,7 +19,7 @@ enum Cloner {
         FileFailure(code, operation: "clone", object: order.source.description, cause: cause, hint: hint)
     }
 
-    // MARK: The node that is asked
+    // MARK: The client's node
 
     /// Calls the leader of the source, which makes the clone.
     static func request(
@@ -145,8 +145,8 @@ enum Cloner {
         return batches
     }
 
-    /// Every chunk is where the new file system's durability wants it before its tree is published; the
-    /// other copies go on to be fetched when it is applied.
+    /// Waits until the chunks satisfy the clone's durability rule, before its tree is published. The remaining copies are fetched when that
+    /// entry is applied.
     private static func gather(
         _ work: inout CloneWork, _ order: CloneOrder, _ source: FilesystemRecord, _ target: FilesystemRecord, _ node: inout NodeServices,
         _ progress: inout RequestProgress
@@ -199,14 +199,14 @@ enum Cloner {
     }
 }
 
-/// What a clone is made of and into.
+/// The source and the target of a clone.
 package struct CloneOrder: Hashable, Sendable, XDRCodable {
     package var source: FilesystemID
-    /// Of a volume; nil for what it holds now.
+    /// A version of a volume; nil for the current state.
     package var version: VersionID?
-    /// Made for it, and empty (`FilesystemOptions.origin`).
+    /// An empty file system that was created for this clone (`FilesystemOptions.origin`).
     package var target: FilesystemID
-    /// Who asked, for the history.
+    /// The requester, for the history.
     package var author: String
 
     package init(source: FilesystemID, version: VersionID?, target: FilesystemID, author: String) {
@@ -228,14 +228,14 @@ package struct CloneOrder: Hashable, Sendable, XDRCodable {
     }
 }
 
-/// A clone under way at the source's leader.
+/// A clone in progress at the source's leader.
 struct CloneWork {
     var publication: Publication
     let parts: UInt32
     let chunks: [ChunkReference]
-    /// For each chunk, the region of every copy that is there.
+    /// For each chunk, the region of every confirmed copy.
     var copies: [[RegionID]]
-    /// Shares of nodes, in batches.
+    /// The chunks that each node is to fetch, in batches.
     let batches: [(node: NodeID, region: RegionID, indices: [Int])]
     /// The batches from this index on go to spare nodes, and start only after another batch has failed.
     let firstSpare: Int
@@ -257,7 +257,7 @@ extension FilesMachine {
         }
     }
 
-    /// The tree of a clone, taken up by a file system that has nothing of its own yet.
+    /// Installs a clone's tree in a file system that is still empty.
     mutating func adoptTree(_ bytes: [UInt8], _ info: CommitInfo, adopting: inout [ChunkReference]) throws(UndecodableEntry) -> FilesResult
     {
         func refuse(_ code: FileFailure.Code, _ cause: String) -> FilesResult {
@@ -268,7 +268,7 @@ extension FilesMachine {
             return isRepeat ? .done : refuse(.exists, "it is not empty")
         }
         var state = try Self.decodeTree(bytes)
-        // What the new one was made with holds, but for what its pages are made of.
+        // The clone keeps the settings that it was created with, except for the salt that the source's pages were built with.
         var settings = namespace.settings
         settings.salt = state.settings.salt
         _ = state.apply(.configure(settings), context: CommandContext(time: state.history.latest.time))

@@ -6,7 +6,7 @@ import Primitives
 
 /// Reads and changes a file system's replicated namespace for a session, through its log. It works for both kinds.
 enum NamespaceProposer {
-    /// Nil where the file is long enough.
+    /// The change that an allocation needs; nil if the file is long enough.
     static func growth(
         of inode: InodeID, _ offset: UInt64, _ length: UInt64, extend: Bool, in state: NamespaceState?, for operation: FileOperation? = nil
     ) throws(Interrupt) -> NamespaceOperation? {
@@ -42,7 +42,7 @@ enum NamespaceProposer {
         return .done
     }
 
-    /// Applies everything that was committed when this began, and notes when that was.
+    /// Applies everything that was committed when this step began, and records that time as the replica's freshness.
     static func followLeader(_ group: GroupID, _ node: inout NodeServices, _ progress: inout RequestProgress) throws(Interrupt) {
         let asked = progress.session.beginLeaderQuery(now: node.now)
         let index = try node.readIndexWithRetry(group, &progress)
@@ -75,7 +75,7 @@ enum NamespaceProposer {
         return files.namespace
     }
 
-    /// Proposes one change of a file system's tree; its result as applied, and where.
+    /// Proposes one change of a file system's tree. Returns its result and its log index.
     static func propose(
         _ change: NamespaceOperation, _ session: SessionContext, _ operation: FileOperation, _ place: Step, _ node: inout NodeServices,
         _ progress: inout RequestProgress
@@ -98,10 +98,10 @@ enum NamespaceProposer {
         return (result, index)
     }
 
-    /// Parts of one change under way at once; more would only wait in front of the same link.
+    /// The parts of one change in flight. More would only queue for the same link.
     private static var partsInFlight: Int { 4 }
 
-    /// Brings all parts into the log. Where this fails they are dropped, and nothing was published.
+    /// Appends all parts to the log. After a failure they are dropped, and nothing is published.
     static func stageParts(
         _ work: inout Publication, _ session: SessionContext, _ operation: FileOperation, _ node: inout NodeServices,
         _ progress: inout RequestProgress

@@ -5,13 +5,11 @@ import Membership
 import Placement
 import Primitives
 
-// The leader of a group walks through all chunks that its file system names, every version of it, and
-// asks each node that placement wants a copy on to bring it home. Whoever has a chunk already says so at
-// once. A round that failed somewhere is repeated whole, after longer and longer pauses: it costs little
-// where little is missing, and what no node has is not looked for all the time. The pauses begin anew with
-// another plan, other nodes, and a node that comes back.
+// Fills: a group's leader walks over the chunks of all versions, and has each target fetch its share. A node that has a chunk confirms it
+// at once. A round with any failure is repeated in full, with exponential backoff: that is cheap if little is missing, and lost chunks are
+// not searched for constantly. A new plan, a change of nodes or a returning node resets the backoff.
 extension Rebalancer {
-    /// Goes on with the round for this plan and these nodes; true when it is over and nothing failed.
+    /// Continues the round for this plan and these nodes. Returns true once it has ended without a failure.
     mutating func fill(
         _ id: GroupID, _ plan: ReplicaPlan, _ revision: UInt64, _ state: CatalogState, _ surveyor: inout Surveyor,
         _ node: inout NodeServices
@@ -68,7 +66,7 @@ extension Rebalancer {
         if found.health.state == .lost, fill.lacking.isSubset(of: found.lacking) { acceptLosses(of: id) }
     }
 
-    /// How a fill has `node` fetch its share.
+    /// The call with which a fill has `peer` fetch its share.
     private func fillCall(_ chunks: [ChunkReference], of group: GroupID, to peer: NodeID, _ node: NodeServices) -> OutgoingCall.Body {
         if node.supports(.verifiedCopies), fillReleasesCopies(of: group, relyingOn: peer, node) {
             return .content(.chunks(.verifiedMove, chunks))
@@ -76,7 +74,7 @@ extension Rebalancer {
         return node.isSpread(group) ? .content(.chunks(.move, chunks)) : .bring(chunks)
     }
 
-    /// Whether copies will be freed because this fill has found them on `node`, without a check of surplus copies.
+    /// Whether copies will be freed because this fill has found them on `peer`, without a check of surplus copies.
     private func fillReleasesCopies(of group: GroupID, relyingOn peer: NodeID, _ node: NodeServices) -> Bool {
         guard let record = node.catalog.filesystem(of: group) else { return false }
         guard record.kind == .volume else {

@@ -3,17 +3,16 @@ import Consensus
 import Membership
 import Primitives
 
-// A group on its way to its plan. Its leader takes one step at a time, each begun when the one before
-// it is committed, so that a new leader goes on from wherever the log says that the group is:
+// Reconciles a group's membership with its plan. The leader begins each step once the previous one is committed, so a new leader continues
+// from the log:
 //
-// 1. who is to have a replica and has none becomes a learner;
-// 2. when the content is where the plan wants it, and the new voters have caught up, one joint change
-//    (thesis §4.3) makes them voters and the old ones learners; a leader that is to leave hands over first;
-// 3. who is not in the plan is dropped;
-// 4. the catalog is told that the group has arrived. Only then do nodes that the plan does not name
-//    remove their replicas.
+// 1. Planned nodes without a replica become learners.
+// 2. Once the content is in place and the new voters have caught up, one joint change (Raft thesis §4.3) promotes them and demotes the old
+//    voters. A leader that is to leave transfers its leadership first.
+// 3. Members that are not in the plan are removed.
+// 4. The catalog records the plan as settled. Only then do the nodes outside the plan delete their replicas.
 extension Rebalancer {
-    /// How far a learner may be behind and count as caught up: what is under way.
+    /// The entries that a learner may lag by and still count as caught up. It allows for those in flight.
     private static let lagAllowed: UInt64 = 1_024
 
     mutating func reconcileGroups(_ surveyor: inout Surveyor, _ node: inout NodeServices) {
@@ -36,8 +35,7 @@ extension Rebalancer {
         for id in fills.keys where node.groups.with(id, { $0.isLeader }) != true { endFill(id) }
     }
 
-    /// Whether a group is as its plan says and the nodes are as they were when its content was last looked at: true of
-    /// nearly all, nearly always, and so asked without copying anything.
+    /// Whether a group matches its plan, and the nodes are unchanged since its last fill. That is nearly always so, and it copies nothing.
     private func isSettled(_ id: GroupID, _ node: NodeServices) -> Bool {
         guard id != .catalog else { return self.isCatalogSettled(node) }
         let nodes = node.catalog.nodesRevision
@@ -77,7 +75,7 @@ extension Rebalancer {
         // New voter regions must hold the content before the durability rule counts on them.
         if changesRegions, !isFilled, leaving.isEmpty, voters != present.voters { return }
         if !leaving.isEmpty {
-            // Who is gone has nothing to give; who is here stays until its content is elsewhere.
+            // A node that is gone has no content to give. A live one stays until its content is elsewhere.
             guard isFilled || leaving.allSatisfy({ isGone($0, state, node) }) else { return }
         }
         if voters != present.voters {
@@ -102,8 +100,8 @@ extension Rebalancer {
         peer != node.settings.id && (state.nodes[peer]?.state == .removed || !(node.swim.member(peer)?.status.isPresent ?? false))
     }
 
-    /// Whether the voters that would be new have caught up, and a majority of all would answer.
-    /// A machine that has lost power closes no connection, and looks reachable and current for a while.
+    /// Whether the new voters have caught up, and a majority of all voters is responsive. A machine that has lost power closes no
+    /// connection, and looks reachable and current for a while.
     private func mayVote(_ voters: [NodeID], _ status: RaftStatus, _ node: NodeServices) -> Bool {
         func isReady(_ member: NodeID) -> Bool {
             guard member != node.settings.id else { return true }
@@ -115,7 +113,7 @@ extension Rebalancer {
         return fresh.allSatisfy(isReady) && voters.count(where: isReady) >= Quorum.majority(of: voters.count)
     }
 
-    /// A leader that will not vote any more hands over to one that will, where leaders are preferred if it can.
+    /// A leader that is to lose its vote transfers its leadership to a planned voter, in the preferred region if possible.
     private func handOverBeforeLeaving(_ id: GroupID, _ plan: ReplicaPlan, _ status: RaftStatus, _ node: inout NodeServices) -> Bool {
         guard !plan.isVoter(node.settings.id) else { return false }
         let heirs = plan.voters.filter { heir in
@@ -139,6 +137,9 @@ extension Rebalancer {
 
     /// The plan for a rebuilt group whose plan still names the voters that it has lost; nil for any other group. Only the group's leader
     /// knows of the rebuild, so it proposes this plan. The catalog's leader then adds replicas as usual.
+    ///
+    /// The plan has the present voters, and the old plan's other surviving replicas as learners. If the home region has no active node, the
+    /// leader's region becomes the home, or else the first active region that may store the volume.
     private func planAfterRebuild(
         _ plan: ReplicaPlan, in scope: RegionScope, _ present: RaftConfiguration, _ state: CatalogState, _ node: NodeServices
     ) -> ReplicaPlan? {

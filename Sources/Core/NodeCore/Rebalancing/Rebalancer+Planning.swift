@@ -3,19 +3,17 @@ import Membership
 import Placement
 import Primitives
 
-// Where replicas shall be. The leader of the catalog looks once a second, at a bounded rate, and gives a
-// group another plan where the one in force names a node that is dead for too long, that drains or was
-// removed, or where the nodes as they are allow a better one: a region without a replica, too few of
-// them. `ReplicaPlanner` keeps what it can, so nothing moves for the sake of order alone. A group that
-// is on its way to a plan gets another one only where that plan cannot be reached any more. A healthy
-// volume's votes move to regions that have been clearly nearer for 20 s.
+// Plans replicas, once a second at the catalog's leader and at a bounded rate. A group gets a new plan if its plan names a node that is
+// lost, draining or removed, or if the nodes allow a better one, as when a region has no replica or there are too few. `ReplicaPlanner`
+// keeps what it can, so nothing moves merely for balance. A group that has not settled gets a new plan only if its plan has become
+// unreachable. A healthy volume's votes move to regions that have been clearly nearer for 20 s.
 extension Rebalancer {
-    /// Groups looked at in a second.
+    /// The groups examined in one second.
     private static let groupsPerPass = 512
 
     mutating func planMoves(_ node: inout NodeServices) {
-        // An entry under way is no reason to forget since when nodes are lost, or to wait: the catalog of a large cluster is never
-        // quiet. A plan that was made from an older one is refused by its revision.
+        // Entries in flight neither reset the timers of lost nodes nor delay planning: the catalog of a large cluster is never idle. The
+        // revision check refuses a plan that is based on an outdated one.
         guard node.groups.with(.catalog, { $0.isLeader && $0.knowsCluster }) == true else {
             planning.reset()
             return
@@ -23,7 +21,7 @@ extension Rebalancer {
         let state = node.catalog
         planning.noteLost(among: state, node.swim, besides: node.settings.id, now: node.now)
         let lost = planning.lost(for: node.settings.replicaGrace, now: node.now)
-        // Up to three regions all vote.
+        // With up to three regions, all of them vote.
         if state.regionTable.regions.count > 3, planning.distances.isDue(node.now) {
             let sample = node.regionTable()
             planning.distances.add(sample, now: node.now)
@@ -91,8 +89,10 @@ extension Rebalancer {
         node.propose(.catalog, command.xdrBytes, answering: .nobody)
     }
 
-    /// The plan that a group shall have instead of `plan`; nil where that one is right, or must be reached
-    /// first, or where there is none that is as safe.
+    /// The successor of `plan`; nil if `plan` is still right, must be reached first, or has no equally safe alternative.
+    ///
+    /// A node within its grace keeps its replicas but receives no new ones. The number of voters falls in only three cases: their node was
+    /// removed or replaced, a recovery has left them outside the replicated regions, or four remain, which become three.
     func nextPlan(
         _ group: GroupID, _ plan: ReplicaPlan, _ policy: ReplicationPolicy, writers: RegionID? = nil, isSettled: Bool, lost: [NodeID],
         _ table: Catalog.RegionTable, _ state: CatalogState, _ node: NodeServices
@@ -106,8 +106,8 @@ extension Rebalancer {
         // The catalog's learners are all nodes, whatever their state.
         let badLearners = group == .catalog ? [] : plan.learners.map(\.node).filter(isBad)
         guard isSettled || !bad.isEmpty || !badLearners.isEmpty else { return nil }
-        // Voters that nobody can stand in for are kept, as few as possible: a group never gets fewer voters,
-        // or voters in fewer regions, because nodes are lost or drain. Those that were removed or replaced are gone.
+        // Voters without a replacement are kept, as few as possible: a group never gets fewer voters, or voters in fewer regions, because
+        // nodes are lost or draining. Removed and replaced voters are not kept.
         let keepable = bad.filter { peer in
             !misplaced.contains(peer) && state.nodes[peer].map { $0.state != .removed && !Self.isReplaced($0, table, state) } ?? false
         }
@@ -136,7 +136,7 @@ extension Rebalancer {
         return table.nodes(in: node.region).count(where: { $0.acceptsData && $0.isAlive }) >= max(founders, 1)
     }
 
-    /// Some of these, few first: where one of two can be replaced, that may be either. A group has a handful of voters.
+    /// All subsets, smallest first: if only one of two voters can be replaced, it may be either. A group has only a few voters.
     private static func choices(of nodes: [NodeID]) -> [[NodeID]] {
         let masks = (0..<(1 << min(nodes.count, 8))).sorted { ($0.nonzeroBitCount, $0) < ($1.nonzeroBitCount, $1) }
         return masks.map { mask in nodes.indices.filter { mask >> $0 & 1 == 1 }.map { nodes[$0] } }
@@ -150,14 +150,15 @@ extension Rebalancer {
         return next.voters.count >= needed(left.count) && next.voterRegions.count >= needed(regions.count) && !next.voters.isEmpty
     }
 
-    /// Once a second: forgets, and proposes where the leader shall be.
+    /// Runs every second. Decays the tallies of writes, and proposes the leader's region. Commits from on-demand regions are not counted,
+    /// and the home region wins ties.
     func followWriters(_ node: inout NodeServices) {
         for id in node.writerTallies.writtenVolumes {
             let isLeader = node.groups.with(id) { $0.isLeader } ?? false
             guard node.writerTallies.ageWriters(of: id, isLeader: isLeader, now: node.now) else { continue }
             guard let record = node.catalog.filesystem(of: id), record.isActive else { continue }
-            // A majority at home commits without a wide-area round trip: from elsewhere the one to there is all that
-            // there is to pay, wherever the leader is.
+            // A majority in the home region commits without a wide-area round trip. A remote writer then pays one round trip to that
+            // region, wherever the leader is.
             guard record.plan.voters.count(where: { $0.region == record.region }) * 2 <= record.plan.voters.count else { continue }
             if let better = node.writerTallies.betterLeaderRegion(for: record, now: node.now) {
                 node.changeCatalog(.noteWriters(id, better))
@@ -175,8 +176,8 @@ extension ReplicaPlan {
 }
 
 extension ReplicaPlan {
-    /// The same, with learners on lost nodes that nobody stands in for: to drop them would gain nothing, and
-    /// cost a copy of everything when they come back.
+    /// This plan plus the learners on lost nodes that have no replacement. Dropping them would gain nothing, and cost a full copy when they
+    /// return.
     func keepingLost(_ lost: [NodeID], of old: ReplicaPlan, _ table: Catalog.RegionTable) -> ReplicaPlan {
         var kept = learners
         for replica in old.learners where lost.contains(replica.node) && !contains(replica.node) {
@@ -190,8 +191,8 @@ extension ReplicaPlan {
 }
 
 extension Catalog.RegionTable {
-    /// The same nodes, of which some may be given data although they drain, and others count as alive:
-    /// those that are away for a moment.
+    /// This table, in which the `staying` nodes accept data although they drain, and the `known` ones count as alive although they are
+    /// briefly absent.
     func accepting(_ staying: [NodeID], trusting known: [NodeID]) -> Catalog.RegionTable {
         replacingNodes(
             nodes.map { node in

@@ -2,9 +2,10 @@ import FileAPI
 import FileServer
 import Primitives
 
-// Replacing or removing a file of a network file system only if it is unchanged (`SessionOptions.expectedFile`).
+// Sends compounds to the leader, with the session's conditions and fences, and retries them after recalls.
 extension RemoteFileClient {
-    /// As `compound`. If the session expects a file version, a replacement, rename or removal fails with `conflict` unless the file has it.
+    /// Like `compound`. If the session expects a file version, a replacement, rename or removal fails with `conflict` unless the file has
+    /// it.
     private mutating func conditionalCompound(
         _ place: Step, _ requests: [FileRequest], _ session: SessionContext, payload: Payload?, change: Bool, _ node: inout NodeServices,
         _ progress: inout RequestProgress
@@ -29,7 +30,7 @@ extension RemoteFileClient {
         return (results, answer.data)
     }
 
-    /// One compound to the leader; its results, in order, the last perhaps a failure.
+    /// Sends one compound to the leader. Returns its results in order; the last one may be a failure.
     mutating func compound(
         _ place: Step, _ requests: [FileRequest], _ session: SessionContext, payload: Payload? = nil, change: Bool = false,
         _ node: inout NodeServices, _ progress: inout RequestProgress
@@ -44,7 +45,7 @@ extension RemoteFileClient {
                 place = place.afterRecall
                 continue
             }
-            // Nothing of it was done: an NFS client has to give the file back first. What is being committed can not be given up for that.
+            // Nothing was executed: an NFS client must return its delegation first. A commit cannot be abandoned, so it always waits.
             let waits = session.options.waitsForRecalls || progress.remote.committing != nil
             if case .failed(let failure)? = answer.results.last, failure.has(.recall), waits {
                 progress.remote.beginRecallWait()
@@ -99,7 +100,7 @@ extension RemoteFileClient {
         return (results, data)
     }
 
-    /// As `compound`, and throws the failure where one of its requests failed.
+    /// Like `conditionalCompound`, but throws if one of the requests has failed.
     mutating func compoundOrFail(
         _ place: Step, _ requests: [FileRequest], _ session: SessionContext, _ operation: FileOperation, payload: Payload? = nil,
         change: Bool = false, _ node: inout NodeServices, _ progress: inout RequestProgress

@@ -4,16 +4,17 @@ package import FileServer
 import Namespace
 import Primitives
 
-/// An operation's answer that needs nobody else.
+/// The result of an operation that needs no request.
 package enum LocalAnswer: Hashable, Sendable {
     case value(FileValue)
-    /// What a read from this offset gives, as far as the data plane has it in memory.
+    /// The content of a read from this offset. It is usable only if the data plane has the bytes in memory.
     case content(ReadContent, offset: UInt64)
 }
 
-// What the leader of a network file system can say at once to a front end beside it: under its lease it asks nobody. Such an operation is no
-// request and no compound of the node to itself.
+// The fast path for a front end on the leader's node: under its lease, the leader reads without a request or a compound.
 extension RemoteFileClient {
+    /// Answers a stat, a single lookup or a read. This node must lead, hold its lease and have applied every committed entry. A read's
+    /// handle must have no uncommitted writes. `LocalAnswerTests` compares the answers with those of the normal path.
     func localAnswer(_ operation: FileOperation, for client: UInt64?, in id: SessionID, now: Instant, _ node: NodeServices) -> LocalAnswer?
     {
         switch operation {
@@ -40,7 +41,7 @@ extension RemoteFileClient {
         }
     }
 
-    /// The file of a handle through which nothing was written that the leader does not have.
+    /// The file of a handle without uncommitted writes.
     private func settledFile(_ handle: HandleID, in id: SessionID) -> InodeID? {
         let found = clients.with(id) { client in
             client.handles.with(handle) { open -> InodeID? in
@@ -51,8 +52,7 @@ extension RemoteFileClient {
         return found.flatMap { $0 }.flatMap { $0 }
     }
 
-    /// The newest tree of the session's file system, where this node may read it without asking, and no delegation is in the way of what is
-    /// asked.
+    /// The newest tree of the session's file system, if this node holds the leader's lease and no delegation conflicts with `requests`.
     private func leasedTree(of id: SessionID, now: Instant, _ requests: () -> [FileRequest], for client: UInt64?, _ node: NodeServices)
         -> NamespaceTree?
     {

@@ -2,9 +2,9 @@ import FileAPI
 import FileServer
 import Primitives
 
-// One name in a directory, with what is to become of it: for front ends whose clients look names up one by one.
+// Lookups of single names, for front ends whose clients walk paths themselves, and the resolution of whole paths.
 extension RemoteFileClient {
-    /// One way to the leader, whether the name is there, is free, or is to be made.
+    /// Looks up a name, and opens or creates its file, in one round trip to the leader.
     mutating func lookup(
         _ path: FilePath, _ opening: Opening, _ session: SessionContext, _ operation: FileOperation, _ node: inout NodeServices,
         _ progress: inout RequestProgress
@@ -12,8 +12,8 @@ extension RemoteFileClient {
         let (directory, name) = (path.base, path.components[0])
         var made: [FileResult]?
         if case .making(let object, let user, _) = opening {
-            // Both questions are under way at the same time: what is there already is no entry of the log, and is refused to the one that
-            // makes, while the other one opens it.
+            // The create and the lookup are in flight together. If the name exists, the create fails without a log entry, and the lookup
+            // opens the file.
             do throws(Interrupt) { made = try makeFile(object, directory, name, user, session, &node, &progress) } catch .waiting {}
         }
         let question: FileRequest =
@@ -22,7 +22,7 @@ extension RemoteFileClient {
         let looked = try compound(Step(.lookup, 1), [.getAttributes(directory), question], session, &node, &progress).results
         if opening.makes {
             guard let made else { throw .waiting }
-            // One wait, not two.
+            // The two round trips overlap, and count as one.
             if progress.cost.wideAreaRoundTrips > 1 { progress.cost.wideAreaRoundTrips -= 1 }
             if case .attributes(let attributes)? = made.first {
                 guard let parent = progress.remote.queriedAttributes.first ?? looked.first?.attributes else { throw .unexpected(operation) }
@@ -48,7 +48,7 @@ extension RemoteFileClient {
         throw .refusal(.busy, operation, "the name was created or removed concurrently", hint: "try again")
     }
 
-    /// Its number tells a request whose answer was lost from another one, and is drawn: whoever knew it would pass for the file's maker.
+    /// The verifier identifies a resent request. It is random, because a client that knew it could pose as the file's creator.
     private mutating func makeFile(
         _ object: NewObject, _ directory: InodeID, _ name: [UInt8], _ user: ActingUser, _ session: SessionContext,
         _ node: inout NodeServices, _ progress: inout RequestProgress
@@ -111,7 +111,7 @@ extension RemoteFileClient {
                 continue
             }
             if name.elementsEqual("..".utf8) || name.elementsEqual(".".utf8) {
-                // Only the target of a link holds these.
+                // Only the target of a symbolic link has these components.
                 if name.count == 2 {
                     attributes = nil
                     // A path that starts at an inode can lead above its start.

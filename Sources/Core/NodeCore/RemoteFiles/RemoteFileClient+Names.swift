@@ -2,8 +2,8 @@ import FileAPI
 import FileServer
 import Primitives
 
-// Changing names and attributes on a network file system, with the round trips that Linux's client
-// was measured to pay: what is moved or removed is looked up first, what is made or replaced is not.
+// Operations on names and attributes. Their round trips are those measured for Linux's client: a rename or removal looks the name up first;
+// a creation or replacement does not.
 extension RemoteFileClient {
     mutating func performOnName(
         _ operation: FileOperation, _ session: SessionContext, _ node: inout NodeServices, _ progress: inout RequestProgress
@@ -85,7 +85,7 @@ extension RemoteFileClient {
             }
             return .attributes(attributes)
         case .make(let path, let object):
-            // The front end has looked already, and the name is checked where it is made.
+            // The front end has done the lookup, and the leader checks the name when it creates it.
             let place = try target(path, session, operation, &node, &progress)
             let answer = try compoundOrFail(
                 Step(.call), [.make(directory: place.directory, name: place.name, object)], session, operation, change: true, &node,
@@ -206,13 +206,13 @@ extension RemoteFileClient {
         }
     }
 
-    /// An access control list changes the mode with it.
+    /// Setting or removing an access control list changes the mode too.
     private mutating func forgetMode(of inode: InodeID, after name: [UInt8], _ session: SessionContext, _ node: NodeServices) {
         guard name == AccessControlList.accessName || name == AccessControlList.defaultName else { return }
         updateCaches(session.id, node) { caches, _ in caches.forget(inode) }
     }
 
-    /// LOOKUP of a name that is to be moved or removed, as the kernel walks to it; nil where the front end's clients have done that.
+    /// The LOOKUP with which a kernel precedes a rename or removal. Nil if the front end's clients have done it already.
     private mutating func lookUpFirst(
         _ place: (directory: InodeID, name: [UInt8]), _ session: SessionContext, _ operation: FileOperation, _ node: inout NodeServices,
         _ progress: inout RequestProgress
@@ -224,7 +224,7 @@ extension RemoteFileClient {
         return found.inode
     }
 
-    /// The directory and the name that an operation is about; the directory is walked to.
+    /// Resolves the parent directory of `path`, and returns it with the last component.
     private mutating func target(
         _ path: FilePath, _ session: SessionContext, _ operation: FileOperation, in scope: Step.Scope = .main, _ node: inout NodeServices,
         _ progress: inout RequestProgress
@@ -234,7 +234,6 @@ extension RemoteFileClient {
         return (directory, name)
     }
 
-    /// At the node of who asks for it, of a network file system.
     mutating func allocate(
         _ path: FilePath, _ offset: UInt64, _ length: UInt64, extend: Bool, _ session: SessionContext, _ operation: FileOperation,
         _ node: inout NodeServices, _ progress: inout RequestProgress

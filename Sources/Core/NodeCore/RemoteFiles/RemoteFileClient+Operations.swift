@@ -3,9 +3,7 @@ import FileAPI
 import FileServer
 import Primitives
 
-// The client side of a network file system. A program's operation becomes the compounds that
-// Linux's NFSv4.1 client was measured to send (docs/internals/nfs-client-model.md): each is one
-// round trip to the leader in the primary region.
+// Dispatches a session's operations. Each becomes the compounds that Linux's NFSv4.1 client was measured to send.
 extension RemoteFileClient {
     mutating func updateCaches(_ id: SessionID, _ node: NodeServices, _ body: (inout NFSCaches, Instant) -> Void) {
         let time = node.now
@@ -68,7 +66,7 @@ extension RemoteFileClient {
             case .attributes(let attributes): return .attributes(attributes)
             default: throw .unexpected(operation)
             }
-        // Taken apart as it came in.
+        // `NodeState.handle` has normally unwrapped this already.
         case .asClient(let operation, _): return try perform(operation, session, payload: payload, &node, &progress)
         case .checked(let change, let user, let telling):
             progress.remote.beginCheck(CheckedChange(user: user, telling: telling, isQuestion: change.changesNothing))
@@ -115,7 +113,7 @@ extension RemoteFileClient {
         return .attributes(attributes)
     }
 
-    /// READDIR with attributes, which then need not be asked for one by one.
+    /// READDIR with attributes, which saves a GETATTR for each entry.
     private mutating func list(
         _ path: FilePath, _ cookie: UInt64, _ limit: UInt32, _ session: SessionContext, _ operation: FileOperation,
         _ node: inout NodeServices, _ progress: inout RequestProgress
@@ -139,7 +137,7 @@ extension RemoteFileClient {
         if path.name == nil, path.base != .root { return try openObject(path, mode, session, operation, &node, &progress) }
         guard let name = path.name else { throw .refusal(.isDirectory, operation, "it is a directory") }
         if case .replace(_, let refuseExisting) = mode {
-            // Nothing is asked of the server before the close; only a refusal is wanted early.
+            // The leader is not contacted before the close, except to refuse an existing file early.
             if refuseExisting {
                 do throws(Interrupt) {
                     _ = try resolve(path, followLast: true, session, operation, &node, &progress)
@@ -174,7 +172,7 @@ extension RemoteFileClient {
         }
     }
 
-    /// OPEN of an object that the front end has met before.
+    /// OPEN by inode, for an object that the front end has looked up before.
     private mutating func openObject(
         _ path: FilePath, _ mode: OpenMode, _ session: SessionContext, _ operation: FileOperation, _ node: inout NodeServices,
         _ progress: inout RequestProgress

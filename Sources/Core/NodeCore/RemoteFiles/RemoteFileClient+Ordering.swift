@@ -2,10 +2,11 @@ import FileAPI
 import FileServer
 import Primitives
 
-// Within a session of a network file system, operations on a file's content take effect in the order in which they were acknowledged.
-// A write is acknowledged before the leader has it, so two invariants maintain that order:
+// Within a session of a network file system, operations on a file's content take effect in the order in which they were acknowledged. A
+// write is acknowledged before the leader has it, so two invariants maintain that order:
 //
 // - At most one handle of a file has uncommitted writes. An operation that does not go through that handle waits until they are committed.
+//   The exception is `stat`, which reports the committed size.
 // - A change that is not a write, such as a truncation, excludes the session's writes, new reads and other changes of that file.
 extension RemoteFileClient {
     func withClient<Result>(_ session: SessionID, _ body: (NFSClient) -> Result?) -> Result? {

@@ -2,9 +2,8 @@ import FileAPI
 import FileServer
 import Primitives
 
-// Reading open files of a network file system: what is kept of earlier reads, readahead, and one READ in
-// flight. Buffers that the cache gives up go to `deferred`: they are dropped after the slices that
-// the same event takes of them.
+// Reading open files: the read cache, readahead and the window of READs in flight. Evicted buffers go to `deferred`, so that they are
+// dropped after the slices that the same event takes of them.
 extension RemoteFileClient {
     mutating func read(
         _ id: HandleID, _ offset: UInt64, _ length: UInt32, _ session: SessionContext, _ operation: FileOperation,
@@ -17,7 +16,7 @@ extension RemoteFileClient {
         let place = Step(.call)
         let isRead = progress.hasBegun(place)
         if !isRead {
-            // What was written and not yet sent must be seen by one's own reads.
+            // A handle must read its own uncommitted writes.
             if handle.isFlushing || handle.writes > 0 || handle.held != nil || handle.writesInFlight > 0 {
                 _ = try flush(handle, session, operation, &node, &progress)
                 handle = try openHandle(id, session, operation)
@@ -40,8 +39,7 @@ extension RemoteFileClient {
         return try fetched(answer.data, count, endOfFile: end, id, offset, length, session, &node, &progress)
     }
 
-    /// How much a READ asks for: a reader that goes on where it ended, or begins with the file, gets a whole
-    /// transfer of what the file is known to have.
+    /// The length of a READ. A sequential read, or one at offset 0, gets a full transfer, up to the file's known size.
     private func withReadahead(_ id: HandleID, _ offset: UInt64, _ length: UInt32, _ session: SessionContext) -> UInt32 {
         guard let handle = clients[session.id]?.handles[id], session.options.attributeCache > .zero,
             length < NFSWindows.transfer, offset == 0 || offset == handle.nextRead, offset < handle.size
@@ -49,7 +47,7 @@ extension RemoteFileClient {
         return max(length, UInt32(min(UInt64(NFSWindows.transfer), handle.size - offset)))
     }
 
-    /// A READ was answered: its bytes are kept, and the caller gets a part that is its own.
+    /// Handles the reply to a READ: caches its bytes, and gives the caller its own slice.
     private mutating func fetched(
         _ data: Payload?, _ count: UInt32, endOfFile: Bool, _ id: HandleID, _ offset: UInt64, _ length: UInt32, _ session: SessionContext,
         _ node: inout NodeServices, _ progress: inout RequestProgress
@@ -81,7 +79,7 @@ extension RemoteFileClient {
         return try sliced(hit, id, offset, session, &node, &progress)
     }
 
-    /// A part of a kept buffer, as a buffer of its own: either may then be dropped.
+    /// Makes a separate buffer of a part of a cached one, so that either can be dropped.
     private mutating func sliced(
         _ hit: NFSReadCache.Hit, _ id: HandleID, _ offset: UInt64, _ session: SessionContext, _ node: inout NodeServices,
         _ progress: inout RequestProgress
@@ -98,7 +96,7 @@ extension RemoteFileClient {
         return .data(length: hit.length, endOfFile: hit.endOfFile)
     }
 
-    /// A read is over, however it ended; what came for it and went nowhere is dropped.
+    /// Call when a read ends, whatever its outcome. Drops the buffers that it received and did not pass on.
     mutating func releaseRead(_ progress: RequestProgress, _ node: inout NodeServices) {
         if let ticket = progress.remote.cacheTicket { readCache.end(ticket) }
         if progress.remote.reading != nil, !progress.remote.hasConsumedData, case .results(_, let data?)? = progress.result(of: Step(.call))
@@ -110,7 +108,7 @@ extension RemoteFileClient {
         }
     }
 
-    /// Attributes came from the server: what is kept of the file is confirmed, or ended.
+    /// Revalidates or invalidates a file's cached data with attributes from the leader.
     mutating func confirmReads(_ session: SessionID, _ attributes: FileAttributes, _ node: inout NodeServices) {
         guard attributes.type == .file else { return }
         node.deferred.dropEvicted {
@@ -118,12 +116,12 @@ extension RemoteFileClient {
         }
     }
 
-    /// The session writes, locks or removes a file.
+    /// Invalidates a file's cached data when the session writes, locks or removes the file.
     mutating func dropReads(_ session: SessionID, _ inode: InodeID, _ node: inout NodeServices) {
         node.deferred.dropEvicted { readCache.drop(NFSReadCache.File(session, inode), dropped: &$0) }
     }
 
-    /// Ranges of files that are kept for later reads, their buffers, and their bytes.
+    /// The size of the read cache.
     var keptReads: (ranges: Int, buffers: Int, bytes: UInt64) {
         (readCache.count, readCache.buffers, readCache.bytes)
     }

@@ -4,7 +4,7 @@ import FileServer
 
 // Sequenced changes of a network file system, and the queries for their results (see `ChangeReceipts`).
 extension RemoteFileClient {
-    /// At the client's node, before a sequenced operation.
+    /// Call before a sequenced operation.
     func requireReceipt(for operation: FileOperation, _ node: NodeServices) throws(Interrupt) {
         guard operation.hasReceipt else { throw .refusal(.invalid, operation, "a network file system keeps no receipt for it") }
         try requireReceipts(operation, node)

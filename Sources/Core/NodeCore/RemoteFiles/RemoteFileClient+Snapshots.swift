@@ -5,8 +5,6 @@ import Primitives
 
 // Snapshots of network file systems. A session on one is an ordinary client whose compounds name the snapshot.
 extension RemoteFileClient {
-    // MARK: Client
-
     mutating func snapshots(
         _ change: SnapshotChange?, _ session: SessionContext, _ node: inout NodeServices, _ progress: inout RequestProgress
     ) throws(Interrupt) -> [FileSnapshot] {
@@ -40,7 +38,7 @@ extension RemoteFileClient {
         }
     }
 
-    /// Nobody writes to a snapshot, so its shared locks are always granted. They must not reach the live file's lock table.
+    /// A snapshot is immutable, so its shared locks are always granted. They must not reach the live file's lock table.
     func lockInSnapshot(_ operation: FileOperation) -> FileValue? {
         switch operation {
         case .lock, .unlock, .mount(.reclaimLock): .done

@@ -4,8 +4,7 @@ import Primitives
 
 // Writing open files of a network file system: windows in flight, write-behind, COMMIT.
 extension RemoteFileClient {
-    /// Accepts a write: held back if it is the first, else sent behind the caller's back while the
-    /// window has room.
+    /// Acknowledges a write. The first one is held back for the COMMIT. Later ones are sent in the background while the window has space.
     mutating func write(
         _ id: HandleID, _ offset: UInt64, _ payload: Payload?, _ session: SessionContext, _ operation: FileOperation,
         _ node: inout NodeServices, _ progress: inout RequestProgress
@@ -50,7 +49,7 @@ extension RemoteFileClient {
         }
     }
 
-    /// One write of the write-behind window: waits for its turn, then one compound.
+    /// Sends one write of the write-behind window as a compound, once it has a slot.
     mutating func performFlush(
         _ session: SessionID, _ handle: HandleID, offset: UInt64, overwrites: Bool, _ payload: Payload, _ node: inout NodeServices,
         _ progress: inout RequestProgress
@@ -106,7 +105,7 @@ extension RemoteFileClient {
         let handle = try openHandle(id, session, operation)
         if abandon {
             let key = StageKey(session: session.id, handle: id)
-            // Writes under way would begin the stage anew behind its end.
+            // A write in flight would recreate the stage after it is dropped.
             guard handle.writesInFlight == 0, !handle.isFlushing, !handle.isCommitQueued else { try node.requests.wait(for: .handle(id)) }
             updateHandle(session.id, id) {
                 $0.isClosing = true
@@ -133,9 +132,9 @@ extension RemoteFileClient {
         return .done
     }
 
-    /// Whether a CLOSE of its own is sent. Linux's client waits for its answer whatever the file was open for (`nfs_file_clear_open_context`
-    /// closes with `nfs4_close_sync`), but sends none for what it opened under a delegation. The leader keeps nothing of opens, so that
-    /// those who serve such clients need not tell it, and who only reads and is not measured does not either.
+    /// Whether a separate CLOSE is sent. Linux's client waits for its reply in every open mode (`nfs_file_clear_open_context` calls
+    /// `nfs4_close_sync`), but sends none for a file opened under a delegation. The leader keeps no open state, so the NFS server omits the
+    /// CLOSE, and so does a reader whose round trips are not being measured.
     private func waitsForClose(_ handle: NFSHandle, _ options: SessionOptions) -> Bool {
         handle.isWritable ? !handle.replaces && !options.asksOnce : options.waitsForCloses && !handle.wasKnown
     }
@@ -148,8 +147,7 @@ extension RemoteFileClient {
         node.requests.signal(.handle(handle), now: node.now)
     }
 
-    /// An operation on an open file is over, however it ended: what it had taken is given back. A
-    /// close that failed has closed the file all the same.
+    /// Releases what an operation has held, whatever its outcome. A close that has failed still closes the file.
     mutating func finish(
         _ session: SessionID, _ operation: FileOperation, _ progress: RequestProgress, failed: Bool, _ node: inout NodeServices
     ) {
@@ -244,7 +242,7 @@ extension NFSHandle {
 }
 
 extension OperationCost {
-    /// The waits of writes sent one behind the other, as their window lets them overlap.
+    /// The cost of pipelined writes, whose round trips overlap within the window.
     fileprivate func perWindow(of size: Int) -> OperationCost {
         var cost = self
         let window = UInt32(size)

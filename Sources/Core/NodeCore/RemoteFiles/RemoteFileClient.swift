@@ -23,7 +23,7 @@ struct RemoteFileClient {
         }
     }
 
-    /// The steps at the leader that precede `open`.
+    /// The steps at the leader that precede `openSession`.
     mutating func prepareSession(
         _ filesystem: FilesystemID, _ options: SessionOptions, _ node: inout NodeServices, _ progress: inout RequestProgress
     ) throws(Interrupt) {
@@ -80,14 +80,14 @@ struct RemoteFileClient {
         }
     }
 
-    /// Whether an operation that is over has left its bytes with the session (a held first write).
+    /// Whether the session has taken over the buffer of a finished write, to hold it back or to send it in the background.
     func payloadIsKept(_ operation: FileOperation, _ session: SessionID, _ payload: Payload) -> Bool {
         guard case .write(let handle, _) = operation else { return false }
         return writeWindows.isKept(payload.buffer) || clients[session]?.handles[handle]?.held?.payload == payload.buffer
     }
 }
 
-/// The client of a network file system: what an NFS client's kernel keeps.
+/// The state of one session, like that of a kernel's NFS client.
 struct NFSClient {
     var caches: NFSCaches
     var handles = OrderedTable<HandleID, NFSHandle>()

@@ -7,31 +7,31 @@ import Primitives
 /// Tracks whether the chunks of each applied version have arrived on this node, and reports that to the volume's other replicas. Its state is
 /// each replica's `LagTable`.
 enum ProgressReporter {
-    /// Of a volume with a bound, a version that is whole is told at once, other news at most this often;
-    /// of other volumes news for other regions go with the housekeeping.
+    /// For a volume with bounded lag, a newly complete version is reported at once, and other progress at most this often. Other volumes
+    /// report to other regions once a second.
     private static var reportPause: Duration { .milliseconds(100) }
 
-    /// Lost reports are made good for: every 5 s within a minute of the last change, then each minute.
+    /// Reports are repeated in case they are lost: every 5 s within a minute of the last change, then every minute.
     private static var repeatPause: Duration { .seconds(5) }
 
     private static var quietPause: Duration { .seconds(60) }
 
-    /// Chunks looked for at once.
+    /// Chunks per audit.
     private static var checkedAtOnce: Int { 4_096 }
 
     /// Chunks that one request waits for, from the end of a version's list. Each run of the request visits all of them.
     private static func awaitedAtOnce(_ node: NodeServices) -> Int { node.settings.largeChangeRecords }
 
-    // MARK: What is here
+    // MARK: Waiting for chunks
 
-    /// A version was applied that names these chunks.
+    /// Call when a version that references these chunks has been applied.
     static func expectChunks(_ chunks: [ChunkReference], of group: GroupID, by wanted: ChunkTargets, _ node: inout NodeServices) {
         guard node.groups.with(group, { $0.filesystem?.kind }) == .volume else { return }
         var seen: Set<ChunkID> = []
         expectOwnChunks(chunks.filter { wanted.checks($0.id) && seen.insert($0.id).inserted }, of: group, &node)
     }
 
-    /// As `expectChunks`, for distinct chunks that this replica checks.
+    /// Like `expectChunks`, for distinct chunks that this replica checks.
     static func expectOwnChunks(_ mine: [ChunkReference], of group: GroupID, _ node: inout NodeServices) {
         guard !mine.isEmpty, node.groups.with(group, { $0.filesystem?.kind }) == .volume,
             let version = node.groups.with(group, { $0.version }) ?? nil
@@ -44,8 +44,7 @@ enum ProgressReporter {
         awaitNext(group, &node)
     }
 
-    /// Begins to look for the chunks of the oldest version that has not all of them. A request that can not
-    /// begin or ends without them is begun again with the housekeeping, never at once.
+    /// Begins to wait for the chunks of the oldest incomplete version. If the request is refused or fails, the next `tick` retries it.
     private static func awaitNext(_ group: GroupID, _ node: inout NodeServices) {
         guard let lag = node.groups.with(group, { $0.lag }), !lag.isLooking, !node.requests.isFull, let next = lag.awaited.first else {
             return
@@ -54,7 +53,9 @@ enum ProgressReporter {
         _ = node.startTask(.awaitChunks(group, next.key, Array(next.value.suffix(awaitedAtOnce(node)))), within: .seconds(3_600))
     }
 
-    /// Looks until all are here; they are brought by others (pushes, adoption).
+    /// Polls until pushes or adoption have delivered all the chunks. The pause starts at 10 ms (50 ms below feature level 9), and backs off
+    /// to 5 s while no chunk arrives. A chunk that is still missing after ten polls, about 10 s, causes a survey if all nodes are up. If
+    /// the survey finds it lost, it no longer holds later versions back.
     static func performAwaitChunks(
         _ group: GroupID, _ version: VersionID, _ chunks: [ChunkReference], _ surveyor: inout Surveyor, _ node: inout NodeServices,
         _ mover: ContentMover, _ progress: inout RequestProgress
@@ -87,12 +88,12 @@ enum ProgressReporter {
                     let gone = Set(absent)
                     missing += part.filter { gone.contains($0.id) }
                 } catch {
-                    // A store that can not be asked is asked again.
+                    // A failed audit is repeated.
                     guard case .failure = error else { throw error }
                     missing += part
                 }
             }
-            // What placement wants elsewhere, as the nodes are now, nobody brings here.
+            // A chunk that the current placement assigns elsewhere will never arrive here.
             if wanted == nil, !missing.isEmpty { wanted = node.targets(of: group) }
             let lost = missing.isEmpty ? [] : surveyor.lostChunks(of: group, through: version, isOverdue: round >= 10, &node)
             guard let wanted, missing.contains(where: { wanted.checks($0.id) && !lost.contains($0.id) }) else { return }
@@ -131,7 +132,7 @@ enum ProgressReporter {
         awaitNext(group, &node)
     }
 
-    // MARK: Telling
+    // MARK: Reporting
 
     /// Reports progress at once to watchers and to this region's replicas, or to all replicas if the volume's lag is bounded.
     static func report(_ group: GroupID, _ node: inout NodeServices) {
@@ -166,7 +167,7 @@ enum ProgressReporter {
         }
     }
 
-    /// With the housekeeping: what is new, and now and then what is not.
+    /// Runs every second. Reports new progress, and periodically repeats the last report.
     static func tick(_ node: inout NodeServices) {
         for id in node.groups.keys(where: { !$0.lag.awaited.isEmpty && !$0.lag.isLooking }) { awaitNext(id, &node) }
         for id in node.groups.keys(where: { $0.tellsProgress && $0.lag.floor < $0.version ?? VersionID(0) }) {
@@ -188,7 +189,7 @@ enum ProgressReporter {
         for (peer, news) in byNode { sendProgress(news, to: peer, &node) }
     }
 
-    /// A node that was away knows nothing of us. One of this region may still run a replica that the plan has dropped meanwhile.
+    /// Reports all volumes to a node that has reconnected. A node of this region may still run a replica that the plan has dropped.
     static func report(to peer: NodeID, _ node: inout NodeServices) {
         var news: [VolumeProgress] = []
         let isNeighbour = node.region(of: peer) == node.settings.region
@@ -214,7 +215,7 @@ enum ProgressReporter {
 }
 
 extension HostedGroup {
-    /// Whether the other replicas are to hear how far this one is: something is new, or was told long ago.
+    /// Whether a report is due: there is new progress, or the last report is old.
     fileprivate func mayHaveNews(_ now: Instant, _ repeatPause: Duration, _ quietPause: Duration) -> Bool {
         guard tellsProgress, !hasNews else { return hasNews }
         let pause = lag.changedAt + quietPause > now ? repeatPause : quietPause

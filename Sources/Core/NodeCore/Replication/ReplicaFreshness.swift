@@ -18,7 +18,9 @@ enum ReplicaFreshness {
         } ?? []
     }
 
-    /// The live replicas of this region that have applied a newer version than this one.
+    /// The live replicas of this region that have applied a newer version than this one. While there is one, a session that no leader
+    /// confirms and that names no version is refused. A node that returns gets reports from its whole region, even for replicas that were
+    /// replaced meanwhile.
     static func neighbours(aheadIn group: GroupID, _ node: NodeServices) -> [NodeID] {
         neighbours(in: group, node).filter { peer in
             node.swim.member(peer)?.status == .alive
@@ -26,7 +28,8 @@ enum ReplicaFreshness {
         }
     }
 
-    /// The nodes to which this one forwards requests for a volume, although it has a replica.
+    /// The nodes to which the HTTP API and the S3 gateway forward a volume's requests: the neighbours that are ahead, if no leader is
+    /// known.
     static func substitutes(for volume: FilesystemID, _ node: NodeServices) -> [NodeID] {
         guard let group = node.group(of: volume), node.raft.leader(of: group) == nil else { return [] }
         return neighbours(aheadIn: group, node)
@@ -86,9 +89,8 @@ enum ReplicaFreshness {
         return record.options.origin == nil || version > VersionID(0) ? version : nil
     }
 
-    /// A new session sees the latest version: the leader is asked which that is. Where it does not
-    /// answer within five seconds the session begins with what this region has whole, as a region that is cut
-    /// off must. False in that case.
+    /// Catches up with the leader, so that a new session sees the latest version. Returns false if no leader answers within five seconds.
+    /// The session then begins with the version that is complete in this region, so that a partitioned region stays readable.
     private static func catchUp(_ group: GroupID, _ node: inout NodeServices, _ progress: inout RequestProgress) throws(Interrupt) -> Bool {
         if isCutOff(from: group, node) {
             try awaitNeighbours(in: group, &node, &progress)
@@ -107,8 +109,7 @@ enum ReplicaFreshness {
         }
     }
 
-    /// Nobody can lead the group as far as this node knows: no leader is heard, and too few of its voters are
-    /// alive. Then there is nothing to wait for.
+    /// Whether no leader is known, and too few voters are alive to elect one. Waiting is then pointless.
     private static func isCutOff(from group: GroupID, _ node: NodeServices) -> Bool {
         guard let status = node.raft.status(group), status.leader == nil, let voters = node.catalog.filesystem(of: group)?.plan.voters
         else {

@@ -8,8 +8,8 @@ import Primitives
 ///
 /// A version is *complete* in a region once all live replicas there have applied it and have its chunks.
 enum ReplicationLag {
-    /// How far each region with a replica is behind the newest version here. A region is as far as the
-    /// last of its replicas that are alive; where none is, as the best of them was when it was heard last.
+    /// How far each region with a replica lags behind the newest version here. A region counts as its slowest live replica or, if none is
+    /// alive, as the best last report of its replicas.
     static func lag(of group: GroupID, _ node: NodeServices) -> [RegionLag] {
         guard let record = node.catalog.filesystem(of: group), let files = node.groups.with(group, { $0.machine.files }) ?? nil else {
             return []
@@ -40,20 +40,19 @@ enum ReplicationLag {
             ?? VolumeProgress(group: group, applied: VersionID(0), complete: VersionID(0), missingBytes: 0)
     }
 
-    /// The newest version whose content this region has as well, so that reading it asks nobody else: what
-    /// those see who can not, or will not, ask. Later ones may be read by those who do ask, from the regions that the
-    /// durability keeps their content in.
+    /// The state at the newest version that is complete in this region, and so readable without other regions. It is for sessions that do
+    /// not consult a leader. Those that do may read later versions, from the regions where their chunks are durable.
     static func completeState(
         of state: NamespaceState, _ group: GroupID, atLeast version: VersionID = VersionID(0), _ node: inout NodeServices
     ) -> NamespaceState {
         guard let whole = raiseFloor(of: group, &node) else { return state }
         let wanted = max(whole, version)
-        // Of those that are kept, the first that is not older.
+        // The first retained version that is not older.
         return state.asOf(state.history.versions.first { $0.id >= wanted && !$0.isSetAside }?.id ?? wanted)
     }
 
-    /// The newest complete version for readers. Unlike `wholeVersion`, it does not fall when a replica returns or a chunk decays: a read
-    /// that needs a missing chunk then fails, where an older version would silently lack whole files.
+    /// The newest complete version for readers. Unlike `completeVersion`, it does not fall when a replica returns or a chunk is corrupted:
+    /// a read that needs a missing chunk then fails, where an older version would silently lack whole files.
     static func readableVersion(of group: GroupID, _ node: NodeServices) -> VersionID? {
         guard let whole = completeVersion(of: group, ignoringFills: true, node) else { return nil }
         return node.groups.with(group) { hosted -> VersionID in
@@ -63,7 +62,9 @@ enum ReplicationLag {
         }
     }
 
-    /// Returns the readable version, and gives no later reader an older one.
+    /// Returns the readable version and makes it the floor: no later watch, or session without a leader, gets an older one. It is called
+    /// once a second, and whenever a version is served. A new replica's floor begins at the version at which it joined. After a restart it
+    /// begins at the saved commit index, so only unsaved progress can be taken back, normally the last second's.
     @discardableResult
     static func raiseFloor(of group: GroupID, _ node: inout NodeServices) -> VersionID? {
         guard let readable = readableVersion(of: group, node) else { return nil }
@@ -71,7 +72,7 @@ enum ReplicationLag {
         return readable
     }
 
-    /// Whether all content of this version lies in this region, as far as is known here.
+    /// Whether this region stores all content of the version, as far as this node knows.
     static func regionHas(_ version: VersionID, of group: GroupID, _ node: NodeServices) -> Bool {
         guard let whole = completeVersion(of: group, node) else { return false }
         return version <= whole && node.scope(of: group).stores(node.settings.region)
@@ -85,7 +86,7 @@ enum ReplicationLag {
         }
         var whole = max(own.complete, floor(node.settings.id))
         for replica in record.plan.replicas where replica.region == node.settings.region && replica.node != node.settings.id {
-            // Who has said nothing since this node started may have everything: a volume never seems empty for that.
+            // A replica that has not reported since this node started is skipped, so that the volume does not seem empty.
             guard node.swim.member(replica.node)?.status == .alive,
                 let report = node.groups.with(group, { $0.lag.reports[replica.node] }) ?? nil
             else { continue }
@@ -104,7 +105,7 @@ extension RegionLag {
             guard version.id > report.complete else { break }
             commits += 1
             oldest = version.time
-            // The peer's own figure may be anything.
+            // The peer's byte count is untrusted, and may overflow.
             if version.id > report.applied { bytes = bytes > .max - version.bytesAdded ? .max : bytes + version.bytesAdded }
         }
         let age = oldest.map { now.nanoseconds.subtractingReportingOverflow($0.nanoseconds) }

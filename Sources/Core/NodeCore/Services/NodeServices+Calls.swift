@@ -3,10 +3,9 @@ import FileAPI
 import Membership
 import Primitives
 
-// Requests to the leader of a group, wherever it is: found, followed when it moves, sent again
-// when its node is lost; and answers to those of others.
+// Outgoing calls: finding a group's leader, following it when it changes, resending, and handling the answers.
 extension NodeServices {
-    /// Sends a call and resolves `token` with its answer. `fixed` names the one node to be asked.
+    /// Sends a call and resolves `token` with its answer. With `fixed`, the call goes to that node instead of the leader.
     mutating func call(_ group: GroupID, _ body: OutgoingCall.Body, fixed: NodeID? = nil, token: WaitToken) {
         let entry = OutgoingCall(
             group: group, body: body, token: token, deadline: requests.current.deadline, fixed: fixed, isTold: requests.current.isTimed,
@@ -19,14 +18,14 @@ extension NodeServices {
         }
     }
 
-    /// Sends the calls that were just made; kept apart because a step has no effects at hand.
+    /// Sends the calls that `call` has queued, once their requests are no longer running.
     mutating func flushCalls() {
         while calls.hasUnsent {
             for id in calls.takeUnsent() { transmit(id) }
         }
     }
 
-    /// Whom to ask: the leader as far as known, else the voters in turn.
+    /// The fixed node, else the presumed leader, else the voters in turn.
     private func destination(of call: OutgoingCall) -> NodeID? {
         if let fixed = call.fixed { return fixed }
         if let known = groups.with(call.group, { $0.leader }) {
@@ -82,16 +81,16 @@ extension NodeServices {
         emit(.send(to: destination, attachment == nil ? .control : .bulk, message, attachment: attachment?.buffer))
     }
 
-    /// Whether that node and this one know the messages that ask where the time went and tell it. An older program could not read them.
+    /// Whether both nodes know the messages that request and carry a breakdown of time. An older version cannot decode them.
     func supportsTiming(_ peer: NodeID) -> Bool { speaks(Message.tellingVersion, with: peer) }
 
-    /// Whether that node is known to speak that version of the wire, and this one does.
+    /// Whether both this node and `peer` are known to speak this version of the wire protocol.
     func speaks(_ version: UInt32, with peer: NodeID) -> Bool {
         [settings.id, peer].allSatisfy { swim.member($0).map { $0.facts.wireVersion >= version } ?? false }
     }
 
-    /// How long an answer may take before the call is sent again though nobody knows of another leader (`queryLeaders`):
-    /// generous, because sending bytes again over a slow link makes it slower.
+    /// The time after which a call is resent although no other leader is known (`queryLeaders`). It is generous, because resending bytes
+    /// makes a slow link slower.
     private func answerTimeout(_ destination: NodeID, _ call: OutgoingCall) -> Duration {
         let roundTrip = swim.roundTrip(to: destination)?.median ?? .milliseconds(300)
         switch call.body {
@@ -104,7 +103,7 @@ extension NodeServices {
         }
     }
 
-    /// Sends what is due again, and gives up what nobody waits for any more.
+    /// Resends the calls that are due, and drops those past their deadline.
     mutating func resendDueCalls() {
         for (id, call) in calls.pending {
             if call.deadline <= now {
@@ -130,7 +129,7 @@ extension NodeServices {
 
     // MARK: Answers to our calls
 
-    /// `told` is where its time went, where the node that answers was asked for that and knows the question.
+    /// `told` is the peer's breakdown of its time, if one was requested and the peer supports it.
     mutating func received(_ answer: Answer, to id: CallID, from: NodeID, attachment: Payload?, told: [TimePart]? = nil) {
         if calls.acceptQueryAnswer(id, answer, now: now) { return }
         guard let call = calls.pending[id], call.destination == from || call.fixed == nil else {
@@ -175,10 +174,10 @@ extension NodeServices {
         }
     }
 
-    /// How long a node that leads may be silent before it is asked about, beside three round trips to it.
+    /// A leader is in doubt once it has been silent for this long plus three round trips.
     private static var silenceMin: Duration { .milliseconds(250) }
 
-    /// Looks for calls without an answer and asks a voter of each group, in turn, who leads it.
+    /// For each group with an overdue call, queries the voters in turn for the leader.
     private mutating func queryLeaders() {
         var silent = OrderedTable<GroupID, NodeID>()
         for (_, call) in calls.pending where isOverdue(call) {
@@ -188,14 +187,14 @@ extension NodeServices {
         for (group, node) in silent { query(group, node) }
     }
 
-    /// Replicas hear of a new leader by themselves (`CallTable.leaderElected`). A member that others do not reach either is asked
-    /// about at once.
+    /// Only calls to groups without a replica here count: replicas learn of a new leader from Raft (`CallTable.leaderElected`). A call to a
+    /// node that gossip suspects is overdue at once.
     private func isOverdue(_ call: OutgoingCall) -> Bool {
         guard call.fixed == nil, let destination = call.destination, destination != settings.id, !groups.contains(call.group) else {
             return false
         }
         guard swim.member(destination)?.status == .alive else { return true }
-        // A server that waits to be told of recalls has its answer when there are some.
+        // A long poll for recalls is answered only when there are some.
         if call.isPatient { return call.sentAt + .seconds(5) <= now }
         return call.sentAt + Self.silenceMin + (swim.roundTrip(to: destination)?.median ?? .milliseconds(300)) * 3 <= now
     }
@@ -213,7 +212,7 @@ extension NodeServices {
         emit(.send(to: voter, .control, .call(id, .leader(group)), attachment: nil))
     }
 
-    /// A node that is gone brings nothing: the round goes on without waiting for it.
+    /// Fails the chunk transfers to a node that is gone, so that their round continues without it.
     mutating func failTransfers(to node: NodeID) {
         fail(FileFailure(.unavailable, operation: "copy", object: "chunks to \(node)", cause: "the node is gone")) { call in
             switch call.body {

@@ -5,8 +5,9 @@ import Membership
 import Placement
 import Primitives
 
-// How much a file system can still take, as far as this node has heard of the others' disks.
+// Queries of the catalog as this node has applied it.
 extension NodeServices {
+    /// Sets the free space of a file system, from its quota and from the disk usage that the nodes gossip.
     func withFreeSpace(_ statistics: FilesystemStatistics, of group: GroupID) -> FilesystemStatistics {
         let disks = placement(of: group)?.room { node in
             guard let facts = swim.member(node)?.facts, facts.capacityBytes > 0 else { return nil }
@@ -17,7 +18,7 @@ extension NodeServices {
         return statistics
     }
 
-    /// By one reference: whoever asks it copies neither the group nor the catalog, which have dozens of tables.
+    /// Boxed, so that a query copies neither the group nor the catalog, which have dozens of tables.
     private var catalogMachine: Boxed<GroupMachine>? { groups.with(.catalog) { $0.boxedMachine } }
 
     var catalog: CatalogState {
@@ -29,19 +30,19 @@ extension NodeServices {
 
     func catalogRecord(_ id: FilesystemID) -> FilesystemRecord? { catalogMachine?.value.catalog.filesystems[id] }
 
-    /// Of which plan this node knows; it counts from 1.
+    /// The revision of the plan that this node knows, counted from 1.
     func planRevision(of id: FilesystemID) -> UInt64? {
         catalogMachine?.value.catalog.filesystems.with(id) { $0.planRevision }
     }
 
     func group(of filesystem: FilesystemID) -> GroupID? { catalogMachine?.value.catalog.filesystems.with(filesystem) { $0.group } }
 
-    /// It was made from another one, and has nothing until that is copied.
+    /// Whether it was created as a clone, which is empty until its tree is copied.
     func isClone(_ filesystem: FilesystemID) -> Bool {
         catalogMachine?.value.catalog.filesystems.with(filesystem) { $0.options.origin != nil } ?? false
     }
 
-    /// What `body` makes of a group's record in the catalog where it lies; nil where there is none.
+    /// Calls `body` with a group's record in place, without a copy; nil if there is none.
     func withRecord<Result>(of group: GroupID, _ body: (FilesystemRecord) -> Result) -> Result? {
         guard let machine = catalogMachine else { return nil }
         return machine.value.catalog.with(group, body)
@@ -51,11 +52,11 @@ extension NodeServices {
         let planned = withRecord(of: group) { $0.plan.voters.map(\.node) } ?? []
         let known = (groups.with(group) { $0.configuration.voters } ?? []).filter { !planned.contains($0) }
         guard planned.isEmpty, known.isEmpty, group == .catalog else { return planned + known }
-        // A node that has just joined: any member knows who leads the catalog.
+        // This node has just joined. Any member knows the catalog's leader.
         return swim.members.filter { $0.status.isPresent && $0.id != settings.id }.map(\.id)
     }
 
-    /// Who there is, and who answers.
+    /// The nodes and their liveness.
     private func nodeTable() -> Catalog.RegionTable {
         var table =
             knowsCluster
@@ -68,7 +69,8 @@ extension NodeServices {
         return table
     }
 
-    /// The same with round trips as measured; until measured, as unknown. With `home` only those from there: placement goes by no others.
+    /// The nodes, their liveness and the measured round-trip times; unmeasured links are unknown. With `home`, only the links from there
+    /// are set, because placement uses no others.
     func regionTable(from home: RegionID? = nil) -> Catalog.RegionTable {
         var table = nodeTable()
         for (position, a) in table.regions.enumerated() {
@@ -84,7 +86,7 @@ extension NodeServices {
         withRecord(of: group) { ChunkTargets(of: settings.id, plan: $0.plan, policy: $0.policy, table: nodeTable()) }
     }
 
-    /// The same on every node, because it is made of the founders alone.
+    /// The catalog's first plan. It depends only on the founders, so every node computes the same one.
     func catalogPlan() -> ReplicaPlan {
         let table = Catalog.RegionTable(
             nodes: cluster.founders.enumerated().map {
@@ -143,8 +145,8 @@ extension NodeServices {
     /// admit an empty directory in this one's place, so no replica of a file system may vote or acknowledge here yet.
     var isUnbound: Bool { (settings.introduction?.store ?? 0) != 0 && directory.with(settings.id) { $0.store == 0 } == true }
 
-    /// Whether the catalog is as the cluster has it, as far as this node can tell: a leader is known, and
-    /// all of the log that is here has been applied. After a restart the end of the log is applied only then.
+    /// Whether the catalog is current as far as this node knows: it has a leader, and the whole local log is applied. After a restart the
+    /// tail of the log is applied only once there is a leader.
     var knowsCatalog: Bool {
         guard raft.leader(of: .catalog) != nil, let last = raft.lastIndex(of: .catalog) else { return false }
         return groups.with(.catalog) { $0.knowsCluster && $0.applied >= last } ?? false
@@ -159,8 +161,7 @@ extension NodeServices {
 }
 
 extension CatalogState {
-    /// What `body` makes of the file system of a group where its record lies, which is not copied for it. It is here to be inlined: for a call
-    /// the catalog would be copied.
+    /// Calls `body` with a group's record in place. It must be inlined, because a call would copy the catalog.
     @inline(__always) func with<Result>(_ group: GroupID, _ body: (FilesystemRecord) -> Result) -> Result? {
         groups[group].flatMap { filesystems.with($0, body) }
     }

@@ -1,6 +1,7 @@
 import Namespace
 import Primitives
 
+// Runs large computations off the event loop, and decides what counts as large.
 extension NodeServices {
     /// Returns the value of `body`: at once if the work is small, else as a step that a job ends. Only the first run of a request
     /// decides that, and only its `body` is called.

@@ -40,13 +40,13 @@ extension NodeServices {
         return cluster.founders.indices.contains(position) ? cluster.founders[position].name : node.description
     }
 
-    /// `volume 'data'`; by its id where it has no name, or none that is known here.
+    /// For example `volume 'data'`. It uses the id if no name is known.
     func label(_ filesystem: FilesystemID) -> String {
         guard let name = catalogRecord(filesystem)?.name else { return "\(filesystem.kind.noun) \(filesystem)" }
         return "\(filesystem.kind.noun) '\(name)'"
     }
 
-    /// A clone is not used before it has its content.
+    /// The error for using a clone that does not have its content yet.
     func refuseUnfinished(_ record: FilesystemRecord) -> FileFailure {
         FileFailure(
             .busy, operation: "use", object: "'\(record.label)'",

@@ -3,9 +3,9 @@ import Consensus
 import FileAPI
 import Primitives
 
-// Admits commands to the log of a group that this node leads.
+// Proposals: making and stamping them, and admitting them to the log of a group that this node leads.
 extension NodeServices {
-    /// Gives a command to Raft, if this node leads; whoever asked is answered when it is applied.
+    /// Submits a command to Raft if this node leads. The proposer is answered when it is applied.
     mutating func propose(_ group: GroupID, _ envelope: [UInt8], answering who: ProposalTable.Proposer, before deadline: Instant? = nil) {
         guard groups.with(group, { $0.isLeader }) == true else {
             answerProposer(who, .notLeader(groups.with(group) { $0.leader } ?? nil))
@@ -49,20 +49,20 @@ extension NodeServices {
         let time = wallTime
         if proposers.needsClient(group, at: time) {
             let client = ClientID(high: generator.next(), low: generator.next())
-            // A client of a log that is not kept here cannot know its index. It never asks again after the
-            // table has forgotten it, because it is renewed long before; so it may claim to be new.
+            // Without a replica the node cannot know the log's index, and claims to be new. That is safe: a client id is replaced long
+            // before the table forgets it, and is never used again.
             let opened = groups.with(group) { $0.applied } ?? .max
             proposers.beginClient(client, of: group, opened: opened, at: time)
         }
         return proposers.makeStamp(group, at: time, sparesRecentClients: supports(.clockTolerantStamps))
     }
 
-    /// The log has forgotten this node as a client: a new one begins with its next change.
+    /// If the log has forgotten this node's client id, the next change begins a new one.
     mutating func renewIfForgotten(_ group: GroupID, _ failure: FileFailure) {
         if failure.has(.proposerForgotten) { proposers.forgetClient(of: group) }
     }
 
-    /// Refused here rather than by every replica: results of this node's earlier changes are missing.
+    /// The error if too many of this node's changes await their results. Refusing here saves a log entry that every replica would refuse.
     func tooManyProposals(_ group: GroupID, _ operation: String, _ object: @autoclosure () -> String) -> FileFailure? {
         guard proposers.isFull(group) else { return nil }
         return FileFailure(
@@ -79,14 +79,14 @@ extension NodeServices {
             let command = CatalogCommand(at: node.wallTime, by: "node \(node.settings.id)", action: action)
             node.call(.catalog, .propose(envelope: command.xdrBytes), token: token)
         }
-        // A refusal of a settlement is stale news; of this node's own presence, its end.
+        // Other refusals only mean that the change was outdated. A refusal of this node's own registration is fatal.
         guard case .registerNode = action, case .applied(_, let bytes) = value, let result = try? CatalogResult(xdr: bytes),
             case .failure(let error) = result, !error.isRetryable
         else { return }
         emit(.publish(.fault("\(error)")))
     }
 
-    /// A change was asked for from a node. Network file systems stay in their primary region.
+    /// Counts a change for the writer's region. Only volumes count: network file systems stay in their primary region.
     private mutating func noteWriter(_ node: NodeID, of group: GroupID) {
         guard (groups.with(group) { $0.filesystem?.kind } ?? nil) == .volume,
             let region = self.region(of: node), scope(of: group).stores(region)
@@ -99,10 +99,10 @@ extension NodeServices {
         if isFirstUnsynced == true { groupHost.awaitSync(of: group) }
     }
 
-    /// The time of an entry that is committed: until this node's log had it, and from then on until a majority had.
+    /// The timing of a committed entry: until it was durable here, and from then until a majority had it.
     func timing(_ entry: ProposalTable.Appended, _ index: UInt64, of group: GroupID) -> [TimePart]? {
         guard case .call(_, _, let since?) = entry.who else { return nil }
-        // What has become durable with this very event is not noted yet. Others may have it before this node does.
+        // A sync that has completed in this event is not recorded yet. A majority may also have the entry before this node does.
         let synced = entry.synced ?? (raft.durableIndex(of: group) >= index ? now : since)
         func part(_ cause: TimePart.Cause, _ time: Duration) -> TimePart {
             TimePart(cause, in: settings.region, microseconds: UInt32(clamping: time.inNanoseconds / 1_000))

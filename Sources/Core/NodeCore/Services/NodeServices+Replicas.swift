@@ -4,7 +4,7 @@ import FileAPI
 import Namespace
 import Primitives
 
-// Entries that cannot be decoded: a leader keeps them out of the log, and a replica that finds one committed halts (`GroupHalt`).
+// Access to this node's replicas: halts, read indexes, submitting to Raft, and waiting for entries to be applied.
 extension NodeServices {
     func halt(of group: GroupID) -> GroupHalt? { groups.with(group) { $0.halt } ?? nil }
 
@@ -24,7 +24,7 @@ extension NodeServices {
         return found?.failure(operation: kind.name, object: kind.object, node: settings.id)
     }
 
-    /// The index up to which a replica must have applied to read what was current when it asked.
+    /// Raft's read index: a replica that has applied it can serve a linearizable read.
     mutating func readIndex(_ group: GroupID, _ place: Step, _ progress: inout RequestProgress) throws(Interrupt) -> UInt64 {
         if !progress.hasBegun(place) {
             let token = requests.willRequestRead(place, &progress)
@@ -37,7 +37,7 @@ extension NodeServices {
         return index
     }
 
-    /// As `readIndex`, and tries again while nobody leads, until the request's deadline.
+    /// Like `readIndex`, but retries while there is no leader, until the request's deadline.
     mutating func readIndexWithRetry(_ group: GroupID, _ progress: inout RequestProgress) throws(Interrupt) -> UInt64 {
         // One request may ask both the catalog and a file system.
         let index = group == .catalog ? 1 : 0
@@ -63,7 +63,7 @@ extension NodeServices {
         finishRead(group, WaitToken(token.rawValue), .failed(failure))
     }
 
-    /// The request that asked may be the one that is being run, and is then not in the table.
+    /// The read may belong to the running request, which is not in the table.
     private mutating func finishRead(_ group: GroupID, _ token: WaitToken, _ value: StepValue) {
         if !requests.acceptImmediateRead(token, value) { resolve(token, value, wait: endedWait(readOf: group)) }
     }

@@ -2,8 +2,9 @@ import FileAPI
 import Placement
 import Primitives
 
+// Admitting requests, their steps, and accounting for the time that they wait.
 extension NodeServices {
-    /// Whether the client behind a request wants to be told where its time went.
+    /// Whether the client behind a request wants a breakdown of its time.
     private func isTimed(_ kind: RequestKind) -> Bool {
         switch kind {
         case .operation(_, let session, _, _), .background(.remoteFiles(.flush(let session, _, _, _, _))):
@@ -12,7 +13,7 @@ extension NodeServices {
         }
     }
 
-    /// A call was answered. `told` is what the node that answered says of its time; nil where it says nothing.
+    /// Accounts for an answered call. `told` is the peer's breakdown of its own time, if it sent one.
     func endedWait(_ call: OutgoingCall, told: [TimePart]?, by node: NodeID) -> EndedWait {
         let region = self.region(of: node) ?? settings.region
         switch call.body {
@@ -21,7 +22,7 @@ extension NodeServices {
         case .bring, .clone: return EndedWait(rest: .answer, region: region)
         case .compound, .propose: break
         }
-        // Before it was sent there somebody who leads was looked for.
+        // The remaining time, before the last attempt was sent, was spent finding the leader.
         var wait = EndedWait(known: told ?? [], rest: .leader, region: region)
         guard node != settings.id else { return wait }
         let answered = UInt64(clamping: (now - call.sentAt).inNanoseconds / 1_000)
@@ -31,7 +32,7 @@ extension NodeServices {
         return wait
     }
 
-    /// An index to read at: a leader asks the majority, others ask the leader.
+    /// Accounts for a read index: a leader waits for a quorum, other replicas for the leader.
     func endedWait(readOf group: GroupID) -> EndedWait {
         let leader = groups.with(group) { $0.leader } ?? nil
         guard let leader, leader != settings.id else { return EndedWait(rest: .quorum, region: settings.region) }
@@ -65,18 +66,19 @@ extension NodeServices {
         return nil
     }
 
-    /// As `admit`.
+    /// Queues a background task. Returns the refusal otherwise, like `admit`.
     mutating func startTask(_ task: BackgroundWork, within limit: Duration) -> FileFailure? {
         admit(.background(task), deadline: now + limit)
     }
 
-    /// Requests one turn of the background walks over chunks. Turns are 20 ms apart, so that a long walk cannot cause an election.
+    /// Requests one turn of the background walks over chunks. Turns are 20 ms apart, so that a long walk cannot cause an election. A walk
+    /// handles a shared chunk once in each turn.
     mutating func armMaintenanceTimer() {
         guard !exchange(&isMaintenanceTimerArmed, with: true) else { return }
         emit(.startTimer(.upkeep, generation: 0, at: now + .milliseconds(20)))
     }
 
-    /// Begins a step once; on later runs gives its end, or waits for it.
+    /// Begins a step on the first run. On later runs it returns the step's result, or keeps waiting.
     mutating func step(_ step: Step, _ progress: inout RequestProgress, begin: (inout NodeServices, WaitToken) -> Void) throws(Interrupt)
         -> StepValue
     {
@@ -97,7 +99,7 @@ extension NodeServices {
         guard progress.hasEnded(step) else { throw .waiting }
     }
 
-    /// The end of a step: its request is run again. False where nobody waits any more.
+    /// Ends a step, and makes its request runnable. Returns false if no request waits for it any more.
     @discardableResult
     mutating func resolve(_ token: WaitToken, _ value: StepValue, cost: OperationCost = OperationCost(), wait: EndedWait? = nil) -> Bool {
         proposers.end(token, wasApplied: value.wasApplied)

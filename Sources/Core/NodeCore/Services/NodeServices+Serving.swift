@@ -3,6 +3,7 @@ import FileAPI
 import FileServer
 import Primitives
 
+// Incoming calls: serving them, and sending their answers.
 extension NodeServices {
     mutating func serveLocally(_ id: CallID, _ call: OutgoingCall) {
         let deadline = call.isChange ? call.deadline : nil
@@ -19,7 +20,7 @@ extension NodeServices {
         }
     }
 
-    /// `isTold`: the answer is to say where its time went. A change is not proposed from `deadline` on.
+    /// `isTold`: the answer must carry a breakdown of its time. A change is not proposed from `deadline` on.
     mutating func serve(_ id: CallID, _ call: Call, from: NodeID, attachment: Payload?, isTold: Bool = false, deadline: Instant? = nil) {
         switch call {
         case .propose(let group, let envelope):
@@ -92,13 +93,13 @@ extension NodeServices {
         }
     }
 
-    /// `told` is where the time went, for those who have asked for that.
+    /// `told` is the breakdown of the time, for a caller that has requested one.
     mutating func answer(_ id: CallID, to node: NodeID, _ answer: Answer, attachment: Payload? = nil, telling told: [TimePart]? = nil) {
         guard node != settings.id else {
             received(answer, to: id, from: node, attachment: attachment, told: told)
             return
         }
-        // Whoever asked may have gone back to an older program.
+        // The caller may have been downgraded to an older version.
         var answer = answer
         if case .compound(let results) = answer, !speaks(Message.birthVersion, with: node) {
             answer = .compound(results.map(\.withoutBirth))
@@ -112,7 +113,6 @@ extension NodeServices {
         if let attachment { emit(.dropBuffer(attachment.buffer)) }
     }
 
-    /// Answers a compound.
     mutating func finishCompound(
         _ key: ServedCall, _ stamp: ClientStamp?, _ payload: Payload?, _ failure: FileFailure?, _ progress: RequestProgress
     ) {

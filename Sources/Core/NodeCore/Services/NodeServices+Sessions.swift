@@ -3,6 +3,7 @@ import FileAPI
 import Namespace
 import Primitives
 
+// The part of a session's life cycle that is common to both kinds of file system.
 extension NodeServices {
     var emptyAttributes: FileAttributes {
         FileAttributes(
@@ -85,7 +86,7 @@ extension NodeServices {
         return (context, true)
     }
 
-    /// Whose change it is, and when.
+    /// The credentials and the time of a change.
     func commandContext(_ session: SessionContext, as owner: Credentials? = nil) -> CommandContext {
         let time = session.mark?.time ?? wallTime
         if let asker = session.asker { return CommandContext(time: time, credentials: asker, enforcePermissions: true) }

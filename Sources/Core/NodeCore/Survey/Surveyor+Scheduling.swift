@@ -4,18 +4,20 @@ import FileAPI
 import Membership
 import Primitives
 
-// A node that finds a corrupt chunk does not know which file systems refer to it. It says so by gossip, and every leader surveys again.
+// Scheduling and running surveys, and reporting their results.
 extension Surveyor {
     private static var corruptionLabel: String { "corrupt" }
 
-    /// Changes whenever some node has found a corrupt chunk.
+    /// Changes whenever some node has found a corrupt chunk. That node does not know which file systems reference the chunk, so it gossips
+    /// the time in its label `corrupt`, and every leader surveys again. A query for unreachable files, as an import makes, waits for that
+    /// survey.
     func corruptionMark(_ node: NodeServices) -> UInt64 {
         node.swim.members.reduce(0) { sum, member in
             sum &+ (member.facts.labels.first { $0.key == Self.corruptionLabel }.flatMap { UInt64($0.value) } ?? 0)
         }
     }
 
-    /// Returns whether `labels` has changed.
+    /// Returns whether `gossipLabels` has changed.
     mutating func noteCorruption(_ node: NodeServices) -> Bool {
         guard node.supports(.contentSurveys) else { return false }
         corruptionFoundAt = node.now

@@ -6,7 +6,8 @@ import Primitives
 // `batch` and `readFiles` in a volume session. Both take the inode numbers that the client was shown, and translate them path by path,
 // so that one retired number does not fail the whole request.
 extension VolumeSessions {
-    /// Stores the content, then stages all changes in one event, so that no commit or reload can fall between two of them.
+    /// Stores the content, then stages all changes in one event, so that no commit or reload can fall between two of them. A batch that is
+    /// stored while a commit runs waits for that commit. The chunks that the applied changes use are pushed as one placement.
     mutating func applyBatch(
         _ batch: ChangeBatch, _ session: SessionContext, payload: Payload?, _ node: inout NodeServices, _ mover: inout ContentMover,
         _ progress: inout RequestProgress

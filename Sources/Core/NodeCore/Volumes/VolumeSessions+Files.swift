@@ -3,7 +3,7 @@ import FileServer
 import Namespace
 import Primitives
 
-// Open files of a volume session: everything is local, content included where this region has it.
+// Open files of a volume session. Everything is local, except for fetching content that this node lacks.
 extension VolumeSessions {
     func openHandle(_ id: HandleID, _ session: SessionContext, _ operation: FileOperation) throws(Interrupt) -> VolumeHandle {
         guard let handle = clients[session.id]?.volume.handles[id] else {
@@ -12,7 +12,7 @@ extension VolumeSessions {
         return handle
     }
 
-    /// Which file `HandleID.longestOpen` stands for is settled before the operation begins: it may wait while others are closed.
+    /// Resolves `HandleID.longestOpen` before the operation begins, because other files may be closed while it waits.
     func named(_ operation: FileOperation, in session: SessionID) -> FileOperation {
         guard case .close(HandleID.longestOpen, let abandon) = operation, let oldest = clients[session]?.volume.handles.first?.key
         else {
@@ -21,7 +21,7 @@ extension VolumeSessions {
         return .close(handle: oldest, abandon: abandon)
     }
 
-    /// Reads from the session's staged tree, with failures told of the operation.
+    /// Reads from the session's staged tree, and attributes failures to `operation`.
     func staged<Result>(_ session: SessionContext, _ operation: FileOperation, _ body: (NamespaceTree) throws(FileFailure) -> Result)
         throws(Interrupt) -> Result
     {
@@ -75,7 +75,7 @@ extension VolumeSessions {
         return opened(path, mode, inode, attributes, before: before, session, &node)
     }
 
-    /// A new open file of the session.
+    /// Fails if the session cannot open another file.
     func refuseIfFull(_ session: SessionContext, _ operation: FileOperation, _ node: NodeServices) throws(Interrupt) {
         guard let count = clients[session.id]?.volume.handles.count, count < node.settings.handleLimit else {
             throw .refusal(.overloaded, operation, "too many open files", hint: "close some and try again")
@@ -96,7 +96,7 @@ extension VolumeSessions {
         return .opened(id, attributes ?? node.emptyAttributes)
     }
 
-    /// What `make` makes: with the owner that it names.
+    /// Creates an object with the owner that it specifies, and opens it if it is a file.
     mutating func make(
         _ path: FilePath, _ object: NewObject, _ session: SessionContext, _ operation: FileOperation, _ node: inout NodeServices
     ) throws(Interrupt) -> FileValue {
@@ -113,7 +113,7 @@ extension VolumeSessions {
         _ node: NodeServices
     ) throws(Interrupt) -> FileAttributes {
         do throws(Interrupt) {
-            // O_CREAT follows a symlink at the end, O_EXCL none, wherever it leads (open(2)).
+            // O_CREAT follows a final symbolic link. With O_EXCL it never does, whatever the target (open(2)).
             let found = try staged(session, operation) { (tree) throws(FileFailure) in try tree.walk(path, followLast: !exclusive) }
             guard !exclusive else {
                 throw Interrupt.failure(FileFailure(.exists, operation: operation.name, object: operation.object, cause: "it exists"))
@@ -124,7 +124,7 @@ extension VolumeSessions {
             return attributes
         } catch .failure(let failure) where failure.code == .notFound {
             guard let name = path.name else { throw .failure(failure) }
-            // What such a link names is there, or this is refused.
+            // The target of a dangling symbolic link is not created.
             let link =
                 exclusive ? nil : try? staged(session, operation) { (tree) throws(FileFailure) in try tree.walk(path, followLast: false) }
             guard link == nil else { throw .failure(failure) }

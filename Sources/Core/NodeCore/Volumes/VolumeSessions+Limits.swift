@@ -7,7 +7,7 @@ import Primitives
 // The limit on files that keeps a node's metadata within its memory. It differs from node to node, so it is checked before a change is
 // staged or proposed, and never by a state machine. Changes in flight, and those made through other nodes, can exceed it.
 extension VolumeSessions {
-    /// With more room than this, the count of the last second is used. Counting visits every replica and session.
+    /// With more files left than this, the count of the last second is used. Counting visits every replica and session.
     private static var exactBelow: UInt64 { 131_072 }
 
     /// The files and directories in the live trees of this node's replicas, and those that its sessions have staged. The trash does
@@ -88,7 +88,7 @@ extension VolumeSessions {
     }
 
     /// Inline content saves a commit a round trip, but every replica keeps it in memory. So a large volume inlines only what is smaller
-    /// than a reference to a chunk.
+    /// than a reference to a chunk. The files of batches in flight count toward the volume's size.
     func inlineLimit(ofVolumeWith inodes: UInt64, _ node: NodeServices) -> UInt32 {
         inodes < 4_096 ? node.settings.inlineLimit : min(node.settings.inlineLimit, 32)
     }

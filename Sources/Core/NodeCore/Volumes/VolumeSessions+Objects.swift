@@ -3,8 +3,8 @@ import FileServer
 import Namespace
 import Primitives
 
+// Allocation, single lookups and range copies in a session's staged tree.
 extension VolumeSessions {
-    /// In the tree of a volume's session.
     mutating func allocate(
         _ path: FilePath, _ offset: UInt64, _ length: UInt64, extend: Bool, _ session: SessionContext, _ operation: FileOperation,
         _ node: NodeServices
@@ -18,7 +18,7 @@ extension VolumeSessions {
         return .attributes(attributes)
     }
 
-    /// The same in the session's own tree.
+    /// Looks up one name, and opens or creates its file as `opening` requests.
     mutating func lookup(
         _ path: FilePath, _ opening: Opening, _ session: SessionContext, _ operation: FileOperation, _ node: inout NodeServices
     ) throws(Interrupt) -> FoundName {
@@ -49,7 +49,6 @@ extension VolumeSessions {
         return found
     }
 
-    /// The same in the tree of a volume's session.
     mutating func copyRange(
         _ from: FilePath, _ to: FilePath, _ copy: RangeCopy, _ session: SessionContext, _ operation: FileOperation,
         _ node: inout NodeServices, _ mover: inout ContentMover, _ progress: inout RequestProgress

@@ -3,7 +3,7 @@ import FileServer
 import Namespace
 import Primitives
 
-/// A stage on its way into a session's tree.
+/// A stage that is being stored for a session's tree.
 struct StoreInFlight {
     let context: SessionContext
     let handle: HandleID

@@ -12,7 +12,7 @@ import Primitives
 /// One request at a time may change a session's version (`takeTurn`). Other changes wait for it; reads do not.
 struct VolumeSessions {
     var clients = OrderedTable<SessionID, VolumeClient>()
-    /// By the token that ends each. For looking up only.
+    /// Keyed by the token that ends each store. Never iterated, because its order is not deterministic.
     var stores: [WaitToken: StoreInFlight] = [:]
     /// `fileCount` at the last housekeeping; nil before the first, and without a file limit.
     var recentFileCount: UInt64?
@@ -20,7 +20,7 @@ struct VolumeSessions {
     func checkInvariants(_ node: NodeServices) {
         precondition(clients.keys == node.sessions.keys { $0.filesystem.kind == .volume }, "sessions of volumes")
         for (id, client) in clients {
-            // Changes would wait for ever if no request were left to release the version.
+            // Changes would wait forever if no request were left to release the version.
             precondition(!client.volume.isChangingVersion || !node.requests.isEmpty, "\(id): its version is held by no request")
             for (_, handle) in client.volume.handles {
                 precondition(handle.stage == nil || client.volume.dirty.contains(handle.id), "\(id): a stage would not be flushed")

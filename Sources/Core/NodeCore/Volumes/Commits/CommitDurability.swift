@@ -57,11 +57,10 @@ enum CommitDurability {
                 hint: "nothing was published; commit again when the region is back; see `atoll status`"))
     }
 
-    /// Refuses a commit that every region must hold while one of them is not there: it would be published and
-    /// then wait for that region.
+    /// Under durability `all`, refuses a commit while a region is down: it would be published, and then wait for that region.
     static func requireAllRegions(_ session: SessionContext, _ node: NodeServices) throws(Interrupt) {
         guard let record = node.catalogRecord(session.filesystem), record.policy.durability == .all else { return }
-        // One that is only suspected may answer yet.
+        // A suspected node may still answer.
         let away = replicatedRegions(of: record, node).filter { region in
             !record.plan.replicas.contains { $0.region == region && node.swim.isPresent($0.node) }
         }.map(\.name)
@@ -83,7 +82,7 @@ enum CommitDurability {
         return "none of its replicated regions has a node, so choose another with `atoll volume regions --replicate-to`"
     }
 
-    /// Whom to ask, and whether these regions are enough.
+    /// The regions to query, and the test of whether a set of regions is enough.
     private static func goal(_ wait: CommitWait, _ record: FilesystemRecord, _ node: NodeServices) -> (
         asked: [RegionID], isReached: ([RegionID]) -> Bool
     )? {
@@ -100,8 +99,8 @@ enum CommitDurability {
         return (wanted, { held in wanted.allSatisfy { held.contains($0) } })
     }
 
-    /// One replica in each region that is asked, and this one, says when it has applied the commit and synced it; the
-    /// copies of its chunks are this node's own pushes.
+    /// Waits until one replica in each requested region, and this node, has applied and synced the commit, and until this node's pushes
+    /// have delivered its chunks there.
     static func waitForRegions(
         _ wait: CommitWait, _ session: SessionContext, _ placed: [UInt64], _ index: UInt64, _ node: inout NodeServices,
         _ mover: inout ContentMover, _ progress: inout RequestProgress
@@ -116,7 +115,7 @@ enum CommitDurability {
                 continue
             }
             do throws(Interrupt) {
-                // All are asked at the same time.
+                // All regions are queried concurrently.
                 let place = progress.commit.beginConfirmation(by: region)
                 _ = try node.step(place, &progress) { node, token in
                     node.call(session.group, .awaitApplied(index: index), fixed: replica, token: token)
@@ -137,25 +136,25 @@ enum CommitDurability {
             if isWaiting { throw .waiting }
             throw .failure(.notEverywhere(session.filesystem))
         }
-        // They were asked side by side: one wait for the farthest.
+        // The queries were concurrent, so they count as one round trip.
         let far = UInt32(applied.count { $0 != node.settings.region })
         if far > 1, progress.chargeOnce(.parallelRegions) { progress.cost.wideAreaRoundTrips -= far - 1 }
     }
 
-    /// Nothing was staged: waits until the regions that the client named have the newest version whole, as they told last.
+    /// For a commit without changes: waits until the requested regions report the newest version as complete.
     static func awaitComplete(
         _ version: VersionID, _ wait: CommitWait, _ session: SessionContext, _ node: inout NodeServices, _ progress: inout RequestProgress
     ) throws(Interrupt) {
         guard let record = node.catalogRecord(session.filesystem), let (_, isReached) = goal(wait, record, node) else { return }
         var round = 0
         while !isReached(regionsComplete(version, session.group, node)) {
-            // What has been waited for is over; each run begins one wait more.
+            // Skips the pauses that have ended; each run begins one more.
             while progress.hasEnded(Step(.wait, round)) { round += 1 }
             try node.backOff(Step(.wait, round), for: .milliseconds(200), &progress)
         }
     }
 
-    /// Regions that hold this version and its content, as they told last; this one as it is.
+    /// The regions that have this version and its content, by their last reports and this node's own state.
     static func regionsComplete(_ version: VersionID, _ group: GroupID, _ node: NodeServices) -> [RegionID] {
         let filling = fillingRegions(of: group, before: version, node)
         return ReplicationLag.lag(of: group, node).filter { $0.version >= version }.map(\.region).filter {
@@ -230,7 +229,7 @@ enum CommitDurability {
         return out
     }
 
-    /// A leader whose own region holds no majority waited for another region before it answered.
+    /// Counts a wide-area round trip if the leader's region has no majority of the voters.
     static func countMajority(_ group: GroupID, _ node: inout NodeServices, _ progress: inout RequestProgress) {
         guard progress.chargeOnce(.majority), let hosted = node.groups[group], let leader = hosted.leader else { return }
         let voters = hosted.configuration.voters

@@ -2,12 +2,12 @@ import FileAPI
 import Namespace
 import Primitives
 
-// Commits that the node makes for a session, every so many seconds: what a mount of a volume does.
+// Periodic commits that the node makes for a session (`SessionOptions.commitEvery`).
 extension VolumeCommitter {
-    /// With the housekeeping.
+    /// Runs every second.
     static func beginBackgroundCommits(_ volumes: inout VolumeSessions, _ node: inout NodeServices) {
         let time = node.now
-        // Two looks, because the second copies the session.
+        // A cheap check first, because the full one copies each session.
         guard !volumes.clients.keys(where: { $0.options.commitEvery != nil }).isEmpty else { return }
         let due = volumes.clients.keys { session in
             guard let every = session.options.commitEvery, !session.options.readOnly, !node.isDeleted(session.id),
@@ -38,7 +38,7 @@ extension VolumeCommitter {
         _ = try commit(options, session.context, .commit(options), &volumes, &node, &mover, &progress)
     }
 
-    /// What could not be published stays staged; the next one takes it up.
+    /// After a failure the changes stay staged for the next commit.
     static func finishBackgroundCommit(
         _ id: SessionID, _ failure: FileFailure?, _ volumes: inout VolumeSessions, _ node: inout NodeServices
     ) {

@@ -4,7 +4,7 @@ import Namespace
 import Primitives
 
 // Commits of a session whose journal is on a disk. The journal has the tree of a commit before that is proposed, so a replay can
-// tell what was published from what was staged afterwards.
+// distinguish what was published from what was staged afterwards.
 extension VolumeCommitter {
     /// Call before a session changes anything.
     static func sealJournalIfLeaving(_ session: SessionContext, _ volumes: inout VolumeSessions, _ node: NodeServices) {
@@ -24,6 +24,9 @@ extension VolumeCommitter {
     }
 
     /// Completes the pending commit and no other. Returns nil if it is from before a replay, and was never published.
+    ///
+    /// After a restart, the node looks for its commit's message in the history, and then keeps only what was staged beyond that tree. If
+    /// the versions to search are pruned, it fails and publishes nothing; the front end reports the journal as stalled.
     static func settleJournaled(
         _ pending: PendingCommit, _ volume: VolumeSession, message: String, _ session: SessionContext, _ operation: FileOperation,
         _ volumes: inout VolumeSessions, _ node: inout NodeServices, _ mover: inout ContentMover, _ progress: inout RequestProgress

@@ -132,8 +132,8 @@ extension VolumeCommitter {
         if node.isLarge(volume.base) || node.isLarge(volume.staged.tree) || node.isLarge(oldest) { node.discard(volume) }
     }
 
-    /// The copies that a commit of this session waits for. Where they were made long ago, holders are asked
-    /// again for everything that the commit will name: until it is in the log nothing else keeps it there.
+    /// The placements that a commit waits for. If the session's are old, all chunks of the commit are offered to their holders again,
+    /// because nothing else keeps them there until the commit is in the log.
     private static func freshPlacements(
         _ session: SessionContext, _ volume: VolumeSession, _ volumes: inout VolumeSessions, _ node: inout NodeServices,
         _ mover: inout ContentMover

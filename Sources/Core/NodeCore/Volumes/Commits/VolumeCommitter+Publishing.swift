@@ -3,30 +3,29 @@ import FileAPI
 import Namespace
 import Primitives
 
-/// A commit that was proposed and of which no result is known yet. It keeps its stamp, so that
-/// proposing it again gives the result of the first time: a commit whose answer was lost does not
-/// conflict with itself.
+/// A proposed commit whose outcome is unknown. It keeps its stamp, so that proposing it again returns the first result: a commit whose
+/// answer was lost does not conflict with itself.
 struct PendingCommit {
     let number: UInt64
     /// Nil in a resumable session, whose hold identifies the commit.
     let stamp: ClientStamp?
     let envelope: [UInt8]
-    /// What the session held of what was published.
+    /// The session's tree that the commit publishes.
     let tree: NamespaceTree
     let placed: [UInt64]
     /// The volume as this commit has left it, once it is applied here. Its version may be pruned before the leader's answer arrives.
     var result: NamespaceState?
 }
 
-/// What became of one.
+/// The outcome of a pending commit that was published.
 struct SettledCommit {
     let commit: VolumeCommit
     let index: UInt64
     let placed: [UInt64]
 }
 
-// How a change set gets into the log: in one entry where it is small, else in parts that nobody sees
-// until one entry publishes them; and what becomes of a commit whose answer did not come.
+// Publishing a change set, and settling a commit whose answer was lost. A small change set is one log entry. A large one is uploaded in
+// parts, which stay invisible until one entry publishes them.
 extension VolumeCommitter {
     static func publication(_ changes: VolumeChanges, _ tree: NamespaceTree, _ info: CommitInfo) -> Publication {
         let bytes = changes.xdrBytes
@@ -36,7 +35,7 @@ extension VolumeCommitter {
         return Publication(tree: tree, whole: nil, bytes: bytes, digest: SHA256.hash(bytes), info: info)
     }
 
-    /// The entry that publishes. It is remembered by the session before it is sent.
+    /// Builds the publishing entry, and records it in the session before it is sent.
     static func beginPublishing(
         _ work: Publication, parts: UInt32, _ session: SessionContext, placed: [UInt64], isRetry: Bool, _ volumes: inout VolumeSessions,
         _ node: inout NodeServices
@@ -69,8 +68,7 @@ extension VolumeCommitter {
         return pending
     }
 
-    /// Proposes a pending commit (again) and waits for what became of it. Its result is the same however
-    /// often it is asked for; a failure says that nothing was published.
+    /// Proposes a pending commit, perhaps again, and waits for its outcome. It is idempotent; a refusal means that nothing was published.
     static func settle(
         _ pending: PendingCommit, _ session: SessionContext, _ operation: FileOperation, in scope: Step.Scope,
         _ volumes: inout VolumeSessions, _ node: inout NodeServices, _ progress: inout RequestProgress
@@ -160,15 +158,15 @@ extension VolumeCommitter {
         if volumes.clients.with(id, { $0.group == group }) == true { _ = volumes.update(id) { $0.pending?.result = state } }
     }
 
-    /// Tells the log that a session's parts will not be published.
+    /// Proposes to drop the parts that a session has uploaded and will not publish.
     static func dropUploads(of session: SessionID, _ group: GroupID, _ node: inout NodeServices) {
         node.proposeInBackground(.dropUploads(node.settings.id, session), to: group, onlyAsLeader: false, within: .seconds(60))
     }
 }
 
 extension VolumeSession {
-    /// Takes the version that it has published. What was staged beyond it comes along.
-    /// Returns the renumbering, or nil if that cannot be carried over and the session is unchanged.
+    /// Moves to the version that the session has published, and carries over what was staged since. Returns the renumbering, or nil if that
+    /// cannot be carried over and the session is unchanged.
     mutating func move(past pending: PendingCommit, to latest: NamespaceState, _ commit: VolumeCommit, context: CommandContext)
         -> [VolumeCommit.Renumbering]?
     {

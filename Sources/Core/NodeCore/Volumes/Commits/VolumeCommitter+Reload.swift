@@ -85,11 +85,11 @@ extension VolumeCommitter {
 }
 
 extension VolumeSession {
-    /// Takes a newer tree. Files that are open for reading keep what they read until they are closed.
-    /// Those open for writing go on in the newer tree, with what was written to them and not flushed:
-    /// a commit in the midst of writing takes nothing from them. `renumbering` tells what became of
-    /// the inodes that this session had made. `isCarried`: what was staged beyond comes behind this, and `keepReaders` then.
-    /// Returns the renumbering of all that the session has published since its last move.
+    /// Moves to a newer tree. Files open for reading keep their content until they are closed. Files open for writing continue in the new
+    /// tree with their unflushed writes, so a commit in the middle of writing loses nothing.
+    ///
+    /// `renumbering` maps the inodes that this session has created. `isCarried`: the caller restores what was staged since, and then calls
+    /// `keepReaders`. Returns the renumbering of all that the session has published since its last move.
     @discardableResult
     mutating func move(to state: NamespaceState, renumbering: [VolumeCommit.Renumbering] = [], isCarried: Bool = false) -> [VolumeCommit
         .Renumbering]

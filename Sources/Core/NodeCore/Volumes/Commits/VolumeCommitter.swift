@@ -56,8 +56,7 @@ enum VolumeCommitter {
             progress.commit.noteEarlierSettled(earlier)
             return try commitOnce(options, session, operation, &volumes, &node, &mover, &progress)
         }
-        // Every chunk that the commit names is durable where the volume's rule wants it, before the
-        // commit is proposed: whoever sees the version can read it.
+        // The chunks satisfy the durability rule before the commit is proposed, so every client that sees the version can read it.
         if progress.commit.placements == nil {
             try CommitDurability.awaitPlan(options.wait, session, &node, &progress)
             let fresh = try commitPlacements(session, volume, &volumes, &node, &mover, &progress)
@@ -66,7 +65,7 @@ enum VolumeCommitter {
         let placed = progress.commit.placements ?? []
         if !progress.hasBegun(Step(.propose)), progress.commit.publication == nil, node.settings.mutant != .commitBeforeChunks {
             try CommitDurability.requireRegions(options.wait, session, node)
-            // An earlier commit that this one settled is published whatever becomes of this one.
+            // An earlier commit that this one has settled is published, whatever the outcome of this one.
             if progress.commit.earlier == nil, volume.changes > 0 { try CommitDurability.requireAllRegions(session, node) }
             try CommitDurability.requireBoundedLag(session, node)
             let isOutdated = mover.areOutdated(placed, node)
@@ -107,7 +106,7 @@ enum VolumeCommitter {
         if isWrittenAhead { throw journalAttempt(session, operation, &volumes) }
         let (outcome, index) = try settle(pending, session, operation, in: .main, &volumes, &node, &progress)
         CommitDurability.countMajority(session.group, &node, &progress)
-        // Published: whatever becomes of the waiting, it must not be published again.
+        // The commit is published. Even if the waits below fail, it must not be published again.
         progress.commit.notePublished(outcome.version)
         if progress.commit.earlierConflicts == nil {
             try finishCommit(pending, session, outcome, in: .main, &volumes, &node, &progress)
@@ -148,8 +147,7 @@ enum VolumeCommitter {
         }
     }
 
-    /// Before a commit is proposed again its content is offered to its holders again: if it is not in the log
-    /// yet, nothing else has kept it there since.
+    /// Offers a pending commit's chunks to their holders before it is proposed again. If it is not in the log, nothing has kept them there.
     static func offerAgain(
         _ pending: PendingCommit, _ volume: VolumeSession, _ session: SessionContext, _ operation: FileOperation,
         _ node: inout NodeServices, _ mover: inout ContentMover, _ progress: inout RequestProgress
@@ -175,8 +173,8 @@ enum VolumeCommitter {
         }
     }
 
-    /// A commit whose answer was lost. Where it published something the session moves on to that; nil
-    /// where it is known to have been refused, and its changes are still staged.
+    /// Settles a commit whose answer was lost. If it was published, the session moves to its version. Returns nil if it was refused, and
+    /// its changes are still staged.
     private static func settleEarlier(
         _ pending: PendingCommit, _ session: SessionContext, _ operation: FileOperation, _ volumes: inout VolumeSessions,
         _ node: inout NodeServices, _ progress: inout RequestProgress
@@ -193,7 +191,7 @@ enum VolumeCommitter {
         }
     }
 
-    /// What was done was undone again, or an earlier commit whose answer was lost has published it.
+    /// The receipt for an empty change set: the changes were undone, or an earlier commit whose answer was lost has published them.
     private static func nothingToCommit(
         _ options: CommitOptions, _ session: SessionContext, _ operation: FileOperation, _ volumes: inout VolumeSessions,
         _ node: inout NodeServices, _ mover: inout ContentMover, _ progress: inout RequestProgress
@@ -227,7 +225,7 @@ enum VolumeCommitter {
             completeRegions: CommitDurability.regionsComplete(files.version, session.group, node), changes: 0)
     }
 
-    /// Changes of others that what was staged has met already count for `if_unchanged` as well.
+    /// Conflicts that arose when staged changes were carried over to a newer version count for `if_unchanged` too.
     private static func refuseOvertaken(
         _ options: CommitOptions, _ volume: VolumeSession, _ session: SessionContext, _ operation: FileOperation
     ) throws(Interrupt) {
@@ -239,7 +237,7 @@ enum VolumeCommitter {
                 hint: "reload and make the changes again, or commit without --if-unchanged"))
     }
 
-    /// Brings the change set into the log; what comes back is about to be proposed, or has been.
+    /// Uploads the parts of the change set, if any. Returns the commit, which is ready to be proposed or has been.
     private static func publish(
         _ session: SessionContext, _ operation: FileOperation, _ placed: [UInt64], _ volumes: inout VolumeSessions,
         _ node: inout NodeServices, _ progress: inout RequestProgress

@@ -23,6 +23,7 @@ struct ContentToHold: Sendable {
     }
 }
 
+// Keeps the uncommitted chunks of a checkpoint alive through the session's hold.
 extension SessionResumer {
     /// Returns when this node's replica holds the chunks that `volume` has staged. They must have been placed.
     static func holdContent(
