@@ -37,8 +37,8 @@ package enum JoinReply: Hashable, Sendable, XDRCodable {
     case refused(String)
     /// Not known yet: ask again, here or elsewhere.
     case later(String)
-    /// The asked founder, with this data directory, knew the asker as new when it was new itself: they begin
-    /// the cluster together (`NodeState+Founding`).
+    /// The queried founder, with this data directory, saw the requester as new while it was new itself. They found the cluster together
+    /// (`Admission+Founding`).
     case beginning(NodeID, store: UInt64)
 
     private static let textLimit = 4_096

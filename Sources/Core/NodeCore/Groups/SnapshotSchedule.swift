@@ -36,7 +36,8 @@ struct SnapshotSchedule {
     func isDue(applied: UInt64, hasUploads: Bool, entryLimit: UInt64, byteLimit: Int) -> Bool {
         guard !isSaving, bytes >= byteLimit && !hasUploads || applied >= index + entryLimit else { return false }
         guard size >= Self.smallSize else { return true }
-        // On a full disk each attempt takes all remaining space for a while, so it is not repeated with every entry.
+        // On a full disk each attempt takes all remaining space for a while, so a retry waits for an eighth of either limit: by default
+        // 1,024 entries or 8 MiB.
         if let failedAt, applied < failedAt + entryLimit / 8, bytes < byteLimit / 8 { return false }
         return retained >= size / 4 || applied >= index + entryLimit * Self.longestDelay
     }

@@ -47,7 +47,12 @@ struct LastListings {
     mutating func discard(_ group: GroupID) { count -= listings.remove(group)?.prefixes.count ?? 0 }
 }
 
-/// What maintenance knows of the volumes whose content this node stores without having a replica.
+/// What maintenance knows of the volumes whose content this node stores without having a replica. Sweeping from listings is safe:
+/// - A listing follows a read index, so it has every earlier commit. The chunks of a later commit were touched when they were placed.
+/// - If a listing fails, the last complete one counts like a replica without a leader. If there is none, the round deletes nothing, because
+///   any chunk might belong to that volume.
+/// - A session pins the chunks that only it references on every node of the volume's regions, so their targets may change.
+/// - The read cache is outside the packs. A node moves a chunk to them before it confirms it, so a cached chunk never counts as a copy.
 struct RemoteReferences {
     /// The scans of this round that are ready for their next page.
     var waiting: [RemoteScan] = []

@@ -2,6 +2,9 @@ import Namespace
 import Primitives
 
 /// One round of copying a group's chunks to the nodes that its plan assigns them to.
+///
+/// A round fails and is repeated if, during a change of regions, the live targets of a chunk cannot satisfy the durability rule. That
+/// change ends only with the settlement of its second round, and only if the plan has no replica in an excluded region.
 struct GroupFill {
     private static let scanSize = 2_048
     /// Portions of the scan in one event.

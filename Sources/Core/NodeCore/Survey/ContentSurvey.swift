@@ -3,6 +3,9 @@ import Namespace
 import Primitives
 
 /// One pass over the chunks of a file system that asks the nodes which of them they have (docs/internals/storage.md#content-surveys).
+///
+/// A node that is down, fails or does not answer within 10 s is *silent*. A survey begins again if the plan or the set of live nodes
+/// changes. Its result stays in the memory of the node that ran it.
 struct ContentSurvey {
     /// What a result depends on, besides the file system's own changes.
     struct Outlook: Equatable {
@@ -25,7 +28,7 @@ struct ContentSurvey {
     let number: UInt64
     let outlook: Outlook
     let began: Instant
-    /// `NodeState.corruptionMark` when it began.
+    /// `Surveyor.corruptionMark` when it began.
     var corruptionMark: UInt64 = 0
     /// The log index of the surveyed state.
     let applied: UInt64

@@ -96,8 +96,7 @@ extension World {
         takenCopies[chunk]?.contains { $0.node == node && $0.at >= ($0.isDecay ? corruptSince : now - copiesTrusted) } ?? false
     }
 
-    /// For how long nodes count on copies without asking for them again (`NodeState.vouchInterval`), and the longest that a
-    /// commit takes which has asked.
+    /// How long nodes rely on copies without offering them again (`ContentMover.pinInterval`), plus the longest duration of a commit.
     private var copiesTrusted: Int64 { options.garbageGrace.inNanoseconds / 4 + 40_000_000_000 }
 
     /// A fault is about to take this copy.

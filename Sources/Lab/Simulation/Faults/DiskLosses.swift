@@ -3,7 +3,7 @@ import Primitives
 /// Whether a cluster can survive the loss of some disks for good. Every group (the catalog and each file system) needs a
 /// majority of voters that keep theirs. Which machine of a region votes is decided by lot, so that the worst is assumed;
 /// how many vote where follows `ReplicaPlanner`. Voters on lost machines are replaced where others can stand in for them
-/// (`NodeState.nextPlan`: never by fewer voters, or voters in fewer regions), and where there was time for it.
+/// (`Rebalancer.nextPlan`: never by fewer voters, or voters in fewer regions), and where there was time for it.
 struct DiskLosses {
     struct Loss {
         let node: Int
