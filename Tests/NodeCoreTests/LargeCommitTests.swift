@@ -147,7 +147,7 @@ import Testing
         try desk.fill(session, directories: 8, files: 250, size: 4_000, on: 2)
         try desk.put(other, "x", [1], on: ahead)
         let civil = 1_700_000_000_000_000_000 + desk.cluster.now.nanoseconds + 1_200_000_000_000
-        desk.cluster.hosts[ahead].state.setCivil(WallTime(nanoseconds: civil), now: desk.cluster.now)
+        desk.cluster.hosts[ahead].state.setWallTime(WallTime(nanoseconds: civil), now: desk.cluster.now)
         let end = desk.cluster.now + .seconds(60)
         let request = desk.cluster.begin(on: 2) { .operation($0, session, .commit(CommitOptions()), payload: nil, deadline: end) }
         #expect(desk.cluster.run(for: .seconds(30)) { (desk.cluster.hosts[0].state.uploads(of: desk.id)?.partCount ?? 0) > 1 })

@@ -213,7 +213,7 @@ final class TestCluster {
 
     /// Sets a node's wall clock to the true time plus `seconds`.
     func setClock(of node: Int, offBy seconds: Int64) {
-        hosts[node].state.setCivil(WallTime(nanoseconds: wallTime.nanoseconds + seconds * 1_000_000_000), now: now)
+        hosts[node].state.setWallTime(WallTime(nanoseconds: wallTime.nanoseconds + seconds * 1_000_000_000), now: now)
     }
 
     /// Ends all stalls, and delivers the messages that have waited.

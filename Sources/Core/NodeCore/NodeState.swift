@@ -40,7 +40,7 @@ package struct NodeState {
     }
 
     /// The host sets the wall clock periodically, because it may be stepped.
-    package mutating func setCivil(_ time: WallTime, now: Instant) { node.clock.set(time, at: now) }
+    package mutating func setWallTime(_ time: WallTime, now: Instant) { node.clock.set(time, at: now) }
 
     /// Called once, before the first event.
     package mutating func start(now: Instant, into effects: inout [Effect]) {
@@ -81,7 +81,7 @@ package struct NodeState {
         case .operation(let request, let session, .sequenced(let operation, let mark), let payload, let deadline):
             begin(.operation(request, session, operation, payload), mark: mark, deadline: deadline)
         case .operation(let request, let session, let operation, let payload, let deadline):
-            begin(.operation(request, session, volumes.named(operation, in: session), payload), deadline: deadline)
+            begin(.operation(request, session, volumes.resolvingLongestOpen(operation, in: session), payload), deadline: deadline)
         case .changeCatalog(let request, let command, let deadline):
             beginCatalogChange(request, command, deadline: deadline)
         case .abandoned(let request): abandon(request)

@@ -97,7 +97,7 @@ final class NodeLoop: @unchecked Sendable {
         let scheduled = loop.scheduleTask(in: .nanoseconds(delay)) {
             guard let running = self.timers[key], running.generation == generation else { return }
             self.timers[key] = nil
-            if case .housekeeping = key { self.state.setCivil(self.clock.civil, now: self.clock.now) }
+            if case .housekeeping = key { self.state.setWallTime(self.clock.civil, now: self.clock.now) }
             self.handle(.timer(key, generation: generation))
         }
         timers[key] = (generation, scheduled)

@@ -15,7 +15,7 @@ extension Admission {
     private func firstVoters(_ node: NodeServices) -> [NodeID] { node.catalogPlan().voters.map(\.node) }
 
     /// The number of other initial voters that must be new too.
-    func foundersWanted(_ node: NodeServices) -> Int {
+    func newFoundersNeeded(_ node: NodeServices) -> Int {
         let voters = firstVoters(node)
         return min(voters.count(where: { $0 != node.settings.id }), voters.count - Quorum.majority(of: voters.count) + 1)
     }
@@ -59,7 +59,7 @@ extension Admission {
     mutating func beginIfFounded(_ node: inout NodeServices) {
         guard isJoining, !isRefused, !node.cluster.founders.isEmpty else { return }
         func isNew(_ peer: NodeID) -> Bool { peer != node.settings.id && store(ofNewFounder: peer) != nil }
-        guard firstVoters(node).count(where: isNew) >= foundersWanted(node) else { return }
+        guard firstVoters(node).count(where: isNew) >= newFoundersNeeded(node) else { return }
         // All first voters may have lost their disks, while another founder still has the cluster.
         let areAllNew = (1...UInt64(node.cluster.founders.count)).count { isNew(NodeID($0)) } == node.cluster.founders.count - 1
         if areAllNew || hasAskedRepeatedly || !firstVoters(node).contains(node.settings.id) { joined(&node) }

@@ -7,7 +7,7 @@ import Primitives
 // makes it a learner (`Rebalancer.planMoves`, `Rebalancer.reconcileGroups`).
 extension Admission {
     func mustJoin(_ node: NodeServices) -> Bool {
-        node.settings.introduction != nil && node.groups[.catalog] == nil && (node.cluster.founders.isEmpty || foundersWanted(node) > 0)
+        node.settings.introduction != nil && node.groups[.catalog] == nil && (node.cluster.founders.isEmpty || newFoundersNeeded(node) > 0)
     }
 
     /// Sends a join request to the next seed. A founder queries the other founders instead.

@@ -21,7 +21,7 @@ struct OutgoingCall {
     /// Only this node is asked, whoever leads.
     let fixed: NodeID?
     /// The answer is to tell where its time went.
-    let isTold: Bool
+    let isTimed: Bool
     var destination: NodeID?
     var attempts = 0
     /// When to send (again); far in the future while an answer is awaited.

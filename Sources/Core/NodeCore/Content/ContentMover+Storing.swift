@@ -109,7 +109,7 @@ extension ContentMover {
 
 extension Interrupt {
     /// Turns a conflict into `busy`: the source was written while its inline bytes were being stored.
-    var ofOvertakenCopy: Interrupt {
+    var conflictAsBusy: Interrupt {
         guard case .failure(let failure) = self, failure.code == .conflict else { return self }
         return .failure(FileFailure(.busy, operation: failure.operation, object: failure.object, cause: failure.cause, hint: failure.hint))
     }

@@ -115,7 +115,7 @@ extension NodeState {
         node.counters.entriesApplied += 1
         if let waiting = node.groups.update(id, { $0.proposals.takeApplied(entry.index) }) ?? nil {
             if waiting.term == entry.term, let reply {
-                node.answerProposer(waiting.who, reply, telling: node.timing(waiting, entry.index, of: id))
+                node.answerProposer(waiting.who, reply, timing: node.timing(waiting, entry.index, of: id))
             } else {
                 node.answerProposer(waiting.who, .notLeader(node.groups.with(id) { $0.leader } ?? nil))
             }
@@ -132,14 +132,14 @@ extension NodeState {
         driveRaft(.group(id, .applied(index: applied)))
         wakeAppliedWaits(id)
         fileLeader.entriesApplied(in: id, &node)
-        answerHolding()
+        answerAppliedWaits()
         if id == .catalog { catalogApplied(whole: isReplaced) } else { ProgressReporter.report(id, &node) }
         if !node.groupHost.applying.contains(id) { saveSnapshotIfDue(id) }
     }
 
     /// Answers the `awaitApplied` calls whose index is now applied and durable here.
-    private mutating func answerHolding() {
-        let satisfied = node.incoming.waits.indices { node.holds($0.group, $0.index) }
+    private mutating func answerAppliedWaits() {
+        let satisfied = node.incoming.waits.indices { node.hasDurablyApplied($0.group, $0.index) }
         guard !satisfied.isEmpty else { return }
         for wait in node.incoming.takeWaits(at: satisfied) { node.answer(wait.call, to: wait.node, .done) }
     }
@@ -174,7 +174,7 @@ extension NodeState {
         case .logDurable(let token):
             driveRaft(.persisted(token: token))
             node.groupHost.noteSynced(&node.groups, node.raft, now: node.now)
-            answerHolding()
+            answerAppliedWaits()
         case .logFailed(_, let reason):
             // Nothing was acknowledged that is not durable; a node whose log fails must not go on.
             node.emit(.publish(.fault("the log cannot be written: \(reason)")))

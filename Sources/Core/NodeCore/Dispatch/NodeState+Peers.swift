@@ -10,8 +10,8 @@ extension NodeState {
         switch event {
         case .disk(let capacity, let free):
             maintenance.noteDisk(capacity: capacity, free: free)
-            let told = node.swim.member(node.settings.id)?.facts
-            if let facts = told?.withDisk(capacityBytes: capacity, freeBytes: free) { publish(facts) }
+            let published = node.swim.member(node.settings.id)?.facts
+            if let facts = published?.withDisk(capacityBytes: capacity, freeBytes: free) { publish(facts) }
         case .gossip(let from, let packet): driveSWIM(.packet(from: from, packet.value))
         case .syncRequest(let token, let payload): driveSWIM(.syncRequest(token, payload))
         case .syncReply(let id, let payload): driveSWIM(.syncReply(id, payload))
@@ -85,7 +85,7 @@ extension NodeState {
             if !node.groupHost.departing.isEmpty { batch.items.removeAll { node.groupHost.departing.contains($0.group) } }
             driveRaft(.batch(from: from, batch))
         case .answer(let id, let answer): node.received(answer, to: id, from: from, attachment: attachment)
-        case .tellingAnswer(let id, let answer, let parts): node.received(answer, to: id, from: from, attachment: attachment, told: parts)
+        case .tellingAnswer(let id, let answer, let parts): node.received(answer, to: id, from: from, attachment: attachment, timing: parts)
         case .call(let id, let call): dispatch(id, call, from: from, attachment, isTimed: false, deadline: nil)
         case .tellingCall(let id, let call): dispatch(id, call, from: from, attachment, isTimed: true, deadline: nil)
         case .expiringCall(let id, let call, let expiry, let isTimed):
@@ -101,7 +101,7 @@ extension NodeState {
             fileLeader.renewSessions(leases, of: from, node)
             node.answer(id, to: from, .done)
         case .progress(let reports): ProgressReporter.receive(reports, from: from, &node)
-        default: node.serve(id, call, from: from, attachment: attachment, isTold: isTimed, deadline: deadline)
+        default: node.serve(id, call, from: from, attachment: attachment, isTimed: isTimed, deadline: deadline)
         }
     }
 

@@ -234,7 +234,7 @@ extension FileLeader {
         if let standIn { try placeServed(standIn.extents, "\(target)", session, &node, &mover, &progress) }
         do throws(Interrupt) {
             return try change(.copyRange(source: source, target: target, copy, standIn: standIn), number, session, &node, &progress)
-        } catch { throw error.ofOvertakenCopy }
+        } catch { throw error.conflictAsBusy }
     }
 }
 

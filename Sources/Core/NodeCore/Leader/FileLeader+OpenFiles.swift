@@ -10,14 +10,14 @@ extension FileLeader {
     /// A hold lasts at least this long.
     private static let holdSeconds: UInt32 = 600
 
-    private func holder(_ node: NodeServices) -> UInt64 {
+    private func holdPeriod(_ node: NodeServices) -> UInt64 {
         UInt64(max(0, node.wallTime.nanoseconds)) / 1_000_000_000 / UInt64(Self.holdSeconds)
     }
 
     mutating func serveHold(
         _ inode: InodeID, _ number: Int, _ session: ServedSession, _ node: inout NodeServices, _ progress: inout RequestProgress
     ) throws(Interrupt) -> FileResult {
-        let owner = holder(node)
+        let owner = holdPeriod(node)
         _ = node.groups.update(session.group) { $0.holdLeases.renew(owner) }
         _ = try change(.openReference(inode: inode, owner: owner), number, session, &node, &progress)
         return .bytes([])
@@ -36,7 +36,7 @@ extension FileLeader {
     /// Releases the expired holds of the groups led here, once a minute.
     func endHolds(_ node: inout NodeServices) {
         guard node.now.nanoseconds / 1_000_000_000 % 60 == 0 else { return }
-        let current = holder(node)
+        let current = holdPeriod(node)
         for group in node.groups.keys(where: { $0.isLeader }) {
             let owners: [UInt64] = node.groups.with(group) { $0.machine.files?.namespace.holders ?? [] } ?? []
             // The current label is never released: a new hold could be ordered before the release.

@@ -26,7 +26,7 @@ extension Rebalancer {
             let sample = node.regionTable()
             planning.distances.add(sample, now: node.now)
         }
-        let outlook = Mover.Outlook(
+        let outlook = MovePlanner.Outlook(
             applied: node.groups.with(.catalog) { $0.applied } ?? 0, lost: lost, absent: node.swim.absentMembers,
             distancesSampled: planning.distances.sampled)
         guard !planning.isQuiet(outlook) else { return }
@@ -74,7 +74,7 @@ extension Rebalancer {
 
     /// A group without a majority cannot move. Its plan must then keep naming its voters, which is how other nodes know that it is
     /// unavailable or lost. A node that was removed by force counts until it exits.
-    private func mayHaveMajority(_ plan: ReplicaPlan, _ outlook: Mover.Outlook, _ node: NodeServices) -> Bool {
+    private func mayHaveMajority(_ plan: ReplicaPlan, _ outlook: MovePlanner.Outlook, _ node: NodeServices) -> Bool {
         let up = plan.voters.map(\.node).count { peer in
             if node.directory[peer]?.state == .removed { return node.swim.isPresent(peer) }
             return !outlook.lost.contains(peer) && !outlook.absent.contains(peer)

@@ -6,7 +6,7 @@ import Primitives
 /// The catalog's leader *plans*: it gives a group other replicas when nodes are lost, drain or join. Each group's leader then *reconciles*
 /// its membership with the plan, and *fills* the new nodes with chunks before the old ones may leave. See docs/internals/cluster.md.
 struct Rebalancer {
-    var planning = Mover()
+    var planning = MovePlanner()
     /// The groups led here whose chunks are being copied.
     private(set) var fills = OrderedTable<GroupID, GroupFill>()
 

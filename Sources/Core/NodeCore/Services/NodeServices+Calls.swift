@@ -8,7 +8,7 @@ extension NodeServices {
     /// Sends a call and resolves `token` with its answer. With `fixed`, the call goes to that node instead of the leader.
     mutating func call(_ group: GroupID, _ body: OutgoingCall.Body, fixed: NodeID? = nil, token: WaitToken) {
         let entry = OutgoingCall(
-            group: group, body: body, token: token, deadline: requests.current.deadline, fixed: fixed, isTold: requests.current.isTimed,
+            group: group, body: body, token: token, deadline: requests.current.deadline, fixed: fixed, isTimed: requests.current.isTimed,
             due: now)
         guard calls.add(entry) else {
             let failure = FileFailure(
@@ -58,21 +58,21 @@ extension NodeServices {
         }
         let body: Call
         var attachment: Payload?
-        var isTold = call.isTold
+        var isTimed = call.isTimed
         switch call.body {
         case .propose(let envelope): body = .propose(call.group, envelope: envelope)
-        case .awaitApplied(let index): (body, isTold) = (.awaitApplied(call.group, index: index), false)
-        case .bring(let chunks): (body, isTold) = (.bring(call.group, chunks), false)
-        case .content(let request): (body, isTold) = (.content(call.group, request), false)
-        case .clone(let order): (body, isTold) = (.clone(order), false)
+        case .awaitApplied(let index): (body, isTimed) = (.awaitApplied(call.group, index: index), false)
+        case .bring(let chunks): (body, isTimed) = (.bring(call.group, chunks), false)
+        case .content(let request): (body, isTimed) = (.content(call.group, request), false)
+        case .clone(let order): (body, isTimed) = (.clone(order), false)
         case .compound(let compound, let stamp, let payload):
             body = .compound(compound, stamp)
             attachment = payload
         }
-        isTold = isTold && supportsTiming(destination)
-        var message: Message = isTold ? .tellingCall(id, body) : .call(id, body)
+        isTimed = isTimed && supportsTiming(destination)
+        var message: Message = isTimed ? .tellingCall(id, body) : .call(id, body)
         if call.isChange, speaks(Message.expiryVersion, with: destination) {
-            message = .expiringCall(id, body, expiry: call.expiry(at: destination, now: now, civil: wallTime), isTimed: isTold)
+            message = .expiringCall(id, body, expiry: call.expiry(at: destination, now: now, civil: wallTime), isTimed: isTimed)
         }
         if isWideArea(destination) {
             call.sentBytes += UInt64(message.xdrBytes.count) + UInt64(attachment?.length ?? 0)
@@ -129,8 +129,8 @@ extension NodeServices {
 
     // MARK: Answers to our calls
 
-    /// `told` is the peer's breakdown of its time, if one was requested and the peer supports it.
-    mutating func received(_ answer: Answer, to id: CallID, from: NodeID, attachment: Payload?, told: [TimePart]? = nil) {
+    /// `timing` is the peer's breakdown of its time, if one was requested and the peer supports it.
+    mutating func received(_ answer: Answer, to id: CallID, from: NodeID, attachment: Payload?, timing: [TimePart]? = nil) {
         if calls.acceptQueryAnswer(id, answer, now: now) { return }
         guard let call = calls.pending[id], call.destination == from || call.fixed == nil else {
             if let attachment { emit(.dropBuffer(attachment.buffer)) }
@@ -158,7 +158,7 @@ extension NodeServices {
             cost.wideAreaRoundTrips = 1
             cost.wideAreaBytes = call.sentBytes + UInt64(Message.answer(id, answer).xdrBytes.count) + UInt64(attachment?.length ?? 0)
         }
-        let wait = call.isTold ? endedWait(call, told: told, by: from) : nil
+        let wait = call.isTimed ? endedWait(call, timing: timing, by: from) : nil
         switch answer {
         case .compound(let results):
             if !resolve(call.token, .results(results, attachment), cost: cost, wait: wait), let attachment {

@@ -122,9 +122,9 @@ extension NodeServices {
         answerProposer(who, .notLeader(leader))
     }
 
-    mutating func answerProposer(_ who: ProposalTable.Proposer, _ reply: Answer, telling told: [TimePart]? = nil) {
+    mutating func answerProposer(_ who: ProposalTable.Proposer, _ reply: Answer, timing: [TimePart]? = nil) {
         switch who {
-        case .call(let node, let call, _): answer(call, to: node, reply, telling: told)
+        case .call(let node, let call, _): answer(call, to: node, reply, timing: timing)
         case .nobody: break
         }
     }

@@ -104,7 +104,7 @@ extension NodeServices {
 
     /// Whether this replica has applied `index`, and its own log is synced through it: Raft applies what a majority has
     /// synced, which need not include this node.
-    func holds(_ group: GroupID, _ index: UInt64) -> Bool {
+    func hasDurablyApplied(_ group: GroupID, _ index: UInt64) -> Bool {
         (groups.with(group) { $0.applied } ?? 0) >= index && raft.durableIndex(of: group) >= index
     }
 

@@ -13,8 +13,8 @@ extension NodeServices {
         }
     }
 
-    /// Accounts for an answered call. `told` is the peer's breakdown of its own time, if it sent one.
-    func endedWait(_ call: OutgoingCall, told: [TimePart]?, by node: NodeID) -> EndedWait {
+    /// Accounts for an answered call. `timing` is the peer's breakdown of its own time, if it sent one.
+    func endedWait(_ call: OutgoingCall, timing: [TimePart]?, by node: NodeID) -> EndedWait {
         let region = self.region(of: node) ?? settings.region
         switch call.body {
         case .awaitApplied: return EndedWait(rest: .replica, region: region)
@@ -23,12 +23,12 @@ extension NodeServices {
         case .compound, .propose: break
         }
         // The remaining time, before the last attempt was sent, was spent finding the leader.
-        var wait = EndedWait(known: told ?? [], rest: .leader, region: region)
+        var wait = EndedWait(known: timing ?? [], rest: .leader, region: region)
         guard node != settings.id else { return wait }
         let answered = UInt64(clamping: (now - call.sentAt).inNanoseconds / 1_000)
         let there = wait.known.reduce(UInt64(0)) { $0 + UInt64($1.microseconds) }
         let way = answered > there ? answered - there : 0
-        wait.known.append(TimePart(told == nil ? .answer : .link, in: region, count: 1, microseconds: UInt32(clamping: way)))
+        wait.known.append(TimePart(timing == nil ? .answer : .link, in: region, count: 1, microseconds: UInt32(clamping: way)))
         return wait
     }
 

@@ -9,22 +9,23 @@ extension NodeServices {
         let deadline = call.isChange ? call.deadline : nil
         switch call.body {
         case .propose(let envelope):
-            serve(id, .propose(call.group, envelope: envelope), from: settings.id, attachment: nil, isTold: call.isTold, deadline: deadline)
+            serve(
+                id, .propose(call.group, envelope: envelope), from: settings.id, attachment: nil, isTimed: call.isTimed, deadline: deadline)
         case .awaitApplied(let index):
             serve(id, .awaitApplied(call.group, index: index), from: settings.id, attachment: nil)
         case .clone(let order): serve(id, .clone(order), from: settings.id, attachment: nil)
         case .compound(let compound, let stamp, let payload):
-            serve(id, .compound(compound, stamp), from: settings.id, attachment: payload, isTold: call.isTold, deadline: deadline)
+            serve(id, .compound(compound, stamp), from: settings.id, attachment: payload, isTimed: call.isTimed, deadline: deadline)
         case .content(let request): serve(id, .content(call.group, request), from: settings.id, attachment: nil)
         case .bring(let chunks): serve(id, .bring(call.group, chunks), from: settings.id, attachment: nil)
         }
     }
 
-    /// `isTold`: the answer must carry a breakdown of its time. A change is not proposed from `deadline` on.
-    mutating func serve(_ id: CallID, _ call: Call, from: NodeID, attachment: Payload?, isTold: Bool = false, deadline: Instant? = nil) {
+    /// `isTimed`: the answer must carry a breakdown of its time. A change is not proposed from `deadline` on.
+    mutating func serve(_ id: CallID, _ call: Call, from: NodeID, attachment: Payload?, isTimed: Bool = false, deadline: Instant? = nil) {
         switch call {
         case .propose(let group, let envelope):
-            propose(group, envelope, answering: .call(from, id, since: isTold ? now : nil), before: deadline)
+            propose(group, envelope, answering: .call(from, id, since: isTimed ? now : nil), before: deadline)
         case .compound(let compound, let stamp):
             // A call that is sent again while it is being executed is answered when that ends; one that
             // was answered gets the same answer (RFC 8881 §2.10.6.1, the reply cache).
@@ -52,7 +53,7 @@ extension NodeServices {
             }
             incoming.begin(key)
             // Its proposals are calls with this deadline.
-            if let refusal = admit(.compound(from: from, id, compound, stamp, attachment), deadline: deadline, isTimed: isTold) {
+            if let refusal = admit(.compound(from: from, id, compound, stamp, attachment), deadline: deadline, isTimed: isTimed) {
                 finishCompound(key, stamp, attachment, refusal, RequestProgress())
             }
         case .awaitApplied(let group, let index):
@@ -62,7 +63,7 @@ extension NodeServices {
                     .failed(FileFailure(.notFound, operation: "wait", object: "group \(group)", cause: "this node has no replica")))
                 return
             }
-            if holds(group, index) {
+            if hasDurablyApplied(group, index) {
                 answer(id, to: from, .done)
             } else {
                 incoming.add(RemoteWait(group: group, index: index, node: from, call: id, deadline: now + .seconds(120)))
@@ -93,10 +94,10 @@ extension NodeServices {
         }
     }
 
-    /// `told` is the breakdown of the time, for a caller that has requested one.
-    mutating func answer(_ id: CallID, to node: NodeID, _ answer: Answer, attachment: Payload? = nil, telling told: [TimePart]? = nil) {
+    /// `timing` is the breakdown of the time, for a caller that has requested one.
+    mutating func answer(_ id: CallID, to node: NodeID, _ answer: Answer, attachment: Payload? = nil, timing: [TimePart]? = nil) {
         guard node != settings.id else {
-            received(answer, to: id, from: node, attachment: attachment, told: told)
+            received(answer, to: id, from: node, attachment: attachment, timing: timing)
             return
         }
         // The caller may have been downgraded to an older version.
@@ -105,7 +106,7 @@ extension NodeServices {
             answer = .compound(results.map(\.withoutBirth))
         }
         if case .expired = answer, !speaks(Message.expiryVersion, with: node) { answer = .notLeader(nil) }
-        let message: Message = told.flatMap { supportsTiming(node) ? .tellingAnswer(id, answer, $0) : nil } ?? .answer(id, answer)
+        let message: Message = timing.flatMap { supportsTiming(node) ? .tellingAnswer(id, answer, $0) : nil } ?? .answer(id, answer)
         var lane: Lane = attachment == nil ? .control : .bulk
         // The result of a large commit must not delay heartbeats.
         if case .applied(_, let result) = answer, isLarge(result: result) { lane = .bulk }
@@ -132,7 +133,7 @@ extension NodeServices {
             if let attachment = progress.attachment { emit(.dropBuffer(attachment.buffer)) }
             return
         }
-        answer(key.call, to: key.node, .compound(results), attachment: progress.attachment, telling: progress.account?.parts)
+        answer(key.call, to: key.node, .compound(results), attachment: progress.attachment, timing: progress.account?.parts)
     }
 
     mutating func finishClone(_ key: ServedCall, _ failure: FileFailure?) {

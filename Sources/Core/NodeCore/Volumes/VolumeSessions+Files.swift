@@ -13,7 +13,7 @@ extension VolumeSessions {
     }
 
     /// Resolves `HandleID.longestOpen` before the operation begins, because other files may be closed while it waits.
-    func named(_ operation: FileOperation, in session: SessionID) -> FileOperation {
+    func resolvingLongestOpen(_ operation: FileOperation, in session: SessionID) -> FileOperation {
         guard case .close(HandleID.longestOpen, let abandon) = operation, let oldest = clients[session]?.volume.handles.first?.key
         else {
             return operation

@@ -64,7 +64,7 @@ extension VolumeSessions {
         let result: FilesResult
         do throws(Interrupt) {
             result = try stage(.copyRange(source: source, target: target, copy, standIn: standIn), session, operation, node)
-        } catch { throw error.ofOvertakenCopy }
+        } catch { throw error.conflictAsBusy }
         guard case .copied(let length) = result else { throw .unexpected(operation) }
         return .copied(length: length)
     }

@@ -298,7 +298,7 @@ struct World {
     /// Once a second, as the live node does.
     mutating func tellCivil(_ node: Int) {
         let clock = hosts[node].clock
-        hosts[node].state.setCivil(
+        hosts[node].state.setWallTime(
             WallTime(nanoseconds: Self.civilOrigin + now + clock.civilOffset), now: Instant(nanoseconds: clock.local(now)))
     }
 

@@ -3,7 +3,7 @@ import Membership
 import Primitives
 
 /// The state that the catalog's leader keeps between its passes over the replica plans.
-struct Mover {
+struct MovePlanner {
     /// Everything that a plan depends on.
     struct Outlook: Equatable {
         let applied: UInt64
@@ -40,7 +40,7 @@ struct Mover {
     private var quiet: Outlook?
 
     /// Call while this node does not lead the catalog: a new leader counts from its own start.
-    mutating func reset() { self = Mover() }
+    mutating func reset() { self = MovePlanner() }
 
     mutating func noteLost(among catalog: CatalogState, _ swim: SWIMState, besides local: NodeID, now: Instant) {
         for (id, record) in catalog.nodes where id != local {
