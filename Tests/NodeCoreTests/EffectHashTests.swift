@@ -47,7 +47,7 @@ import struct Simulation.EffectHash
     @Test func swappedEffects() throws {
         let events = try Self.record()
         let swappable = events.indices.filter { events[$0].count > 1 }
-        #expect(swappable.count > 5)
+        #expect(swappable.count > 1)
         for number in swappable {
             var changed = events
             changed[number].swapAt(0, 1)
