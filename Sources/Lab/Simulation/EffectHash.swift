@@ -58,6 +58,7 @@ package struct EffectHash {
             precondition(mirror.displayStyle != .set && mirror.displayStyle != .dictionary, "\(mirror.subjectType) has no stable order")
             fold(UInt64(mirror.children.count))
             if mirror.children.isEmpty { fold(Array("\(value)".utf8)) }
+            // In any order: no hash decides it. A mirror lists the children as they are declared.
             for (label, child) in mirror.children {
                 if mirror.displayStyle == .enum, let label { fold(Array(label.utf8)) }
                 reflect(child)

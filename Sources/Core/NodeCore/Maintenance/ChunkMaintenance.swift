@@ -83,7 +83,7 @@ struct ChunkMaintenance {
     }
 
     mutating func perform(
-        _ task: MaintenanceTask, _ node: inout NodeServices, _ mover: inout ContentMover, _ progress: inout RequestProgress
+        _ task: MaintenanceWork, _ node: inout NodeServices, _ mover: inout ContentMover, _ progress: inout RequestProgress
     ) throws(Interrupt) {
         switch task {
         case .repair(let group, let chunks): try performRepair(group, chunks, &node, &mover, &progress)
@@ -96,7 +96,7 @@ struct ChunkMaintenance {
         }
     }
 
-    mutating func finish(_ task: MaintenanceTask, _ failure: FileFailure?, _ progress: RequestProgress, _ node: inout NodeServices) {
+    mutating func finish(_ task: MaintenanceWork, _ failure: FileFailure?, _ progress: RequestProgress, _ node: inout NodeServices) {
         switch task {
         case .repair(_, let chunks): finishRepair(chunks, failure, &node)
         case .checkSurplus(let check): endSurplusCheck(check, failure == nil ? progress.background.surplus : nil, &node)
@@ -104,7 +104,7 @@ struct ChunkMaintenance {
         }
     }
 
-    mutating func start(_ task: MaintenanceTask, within limit: Duration, _ node: inout NodeServices) {
+    mutating func start(_ task: MaintenanceWork, within limit: Duration, _ node: inout NodeServices) {
         if let refusal = node.startTask(.maintenance(task), within: limit) {
             finish(task, refusal, RequestProgress(), &node)
         }

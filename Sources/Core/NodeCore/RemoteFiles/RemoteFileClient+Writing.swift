@@ -43,7 +43,7 @@ extension RemoteFileClient {
             $0.writes += 1
         }
         writeWindows.keep(payload.buffer)
-        let task = RemoteFileTask.flush(session.id, handle, offset: offset, overwrites: overwrites, payload)
+        let task = RemoteFileWork.flush(session.id, handle, offset: offset, overwrites: overwrites, payload)
         if let refusal = node.startTask(.remoteFiles(task), within: .seconds(120)) {
             finish(task, refusal, RequestProgress(), &node)
         }

@@ -61,7 +61,7 @@ struct RemoteFileClient {
         return client.handles.compactMap { $0.value.held?.payload }
     }
 
-    mutating func perform(_ task: RemoteFileTask, _ node: inout NodeServices, _ progress: inout RequestProgress) throws(Interrupt) {
+    mutating func perform(_ task: RemoteFileWork, _ node: inout NodeServices, _ progress: inout RequestProgress) throws(Interrupt) {
         switch task {
         case .flush(let session, let handle, let offset, let overwrites, let payload):
             try performFlush(session, handle, offset: offset, overwrites: overwrites, payload, &node, &progress)
@@ -72,7 +72,7 @@ struct RemoteFileClient {
         }
     }
 
-    mutating func finish(_ task: RemoteFileTask, _ failure: FileFailure?, _ progress: RequestProgress, _ node: inout NodeServices) {
+    mutating func finish(_ task: RemoteFileWork, _ failure: FileFailure?, _ progress: RequestProgress, _ node: inout NodeServices) {
         switch task {
         case .flush(let session, let handle, _, _, let payload): finishFlush(session, handle, payload, failure, progress, &node)
         case .commitFile(let session, let handle): finishFileCommit(session, handle, failure, progress, &node)

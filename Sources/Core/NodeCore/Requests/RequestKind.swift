@@ -18,10 +18,10 @@ enum RequestKind {
 
 /// A request that the node makes of itself, or serves for a peer.
 enum BackgroundWork {
-    case remoteFiles(RemoteFileTask)
-    case volumes(VolumeTask)
-    case maintenance(MaintenanceTask)
-    case admission(AdmissionTask)
+    case remoteFiles(RemoteFileWork)
+    case volumes(VolumeWork)
+    case maintenance(MaintenanceWork)
+    case admission(AdmissionWork)
     /// An idempotent command, whose result nobody needs.
     indirect case propose(GroupID, FilesCommand.Body, onlyAsLeader: Bool)
     case changeCatalog(CatalogAction)
@@ -43,7 +43,7 @@ enum BackgroundWork {
     case readAhead(GroupID, [ChunkReference])
 }
 
-enum RemoteFileTask {
+enum RemoteFileWork {
     /// One write of the write-behind window.
     case flush(SessionID, HandleID, offset: UInt64, overwrites: Bool, Payload)
     /// Commits an open file for an operation that must come after its writes.
@@ -51,7 +51,7 @@ enum RemoteFileTask {
     case endSession(SessionID, FilesystemID, GroupID)
 }
 
-enum VolumeTask {
+enum VolumeWork {
     /// See `SessionOptions.commitEvery`.
     case commit(SessionID)
     case commitForSilentClient(SessionID)
@@ -59,7 +59,7 @@ enum VolumeTask {
     case hold(SessionID, GroupID, HoldRequest, HoldAction)
 }
 
-enum MaintenanceTask {
+enum MaintenanceWork {
     /// Fetches chunks that belong here and are missing.
     case repair(GroupID, [ChunkReference])
     /// Checks whether this node may delete its copies of chunks that belong elsewhere.
@@ -68,7 +68,7 @@ enum MaintenanceTask {
     case listReferences(RemoteScan)
 }
 
-enum AdmissionTask {
+enum AdmissionWork {
     /// The first leader of the catalog gives the cluster its identity.
     case bootstrap
     /// Registers a node that wants to join.

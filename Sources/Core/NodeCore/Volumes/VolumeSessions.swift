@@ -113,7 +113,7 @@ struct VolumeSessions {
 
     func hasPendingCommit(_ id: SessionID) -> Bool { clients.with(id) { $0.volume.pending != nil } == true }
 
-    mutating func perform(_ task: VolumeTask, _ node: inout NodeServices, _ mover: inout ContentMover, _ progress: inout RequestProgress)
+    mutating func perform(_ task: VolumeWork, _ node: inout NodeServices, _ mover: inout ContentMover, _ progress: inout RequestProgress)
         throws(Interrupt)
     {
         switch task {
@@ -123,7 +123,7 @@ struct VolumeSessions {
         }
     }
 
-    mutating func finish(_ task: VolumeTask, _ failure: FileFailure?, _ progress: RequestProgress, _ node: inout NodeServices) {
+    mutating func finish(_ task: VolumeWork, _ failure: FileFailure?, _ progress: RequestProgress, _ node: inout NodeServices) {
         switch task {
         case .commit(let id): VolumeCommitter.finishBackgroundCommit(id, failure, &self, &node)
         case .commitForSilentClient(let id): SessionResumer.finishSilentCommit(id, failure, progress, &self, &node)
@@ -131,7 +131,7 @@ struct VolumeSessions {
         }
     }
 
-    mutating func start(_ task: VolumeTask, within limit: Duration, _ node: inout NodeServices) {
+    mutating func start(_ task: VolumeWork, within limit: Duration, _ node: inout NodeServices) {
         if let refusal = node.startTask(.volumes(task), within: limit) { finish(task, refusal, RequestProgress(), &node) }
     }
 
