@@ -74,7 +74,8 @@ struct NodeParts {
         let gossip = try GossipSocket(cluster: config.cluster.id, keys: keys, group: group, shaper: shaper, logger: logger)
 
         let member = try memberRecord(config, id, region, incarnation: incarnation, disk: store.contentSpace())
-        let seeds = (config.seeds + config.bootstrap.map(\.peer)).compactMap { Endpoint($0) }.filter { $0 != member.peer }
+        let others = config.bootstrap.filter { $0.id != config.node.id }
+        let seeds = (config.seeds + others.map(\.peer)).compactMap { Endpoint($0) }.filter { $0 != member.peer }
         let founders = config.bootstrap.sorted { $0.id < $1.id }.map { founder in
             NodeIntroduction(
                 region: RegionID(founder.region), name: founder.name, endpoints: endpoints(founder), weight: config.limits.weight
@@ -144,7 +145,12 @@ struct NodeParts {
     ) throws -> MemberRecord {
         let mine = config.bootstrap.first { $0.id == config.node.id }
         func endpoint(_ known: String?, _ host: String?, _ port: Int) -> Endpoint? {
-            known.flatMap { Endpoint($0) } ?? UInt16(exactly: port).map { Endpoint(host: config.advertisedHost(for: host), port: $0) }
+            guard let founded = known.flatMap({ Endpoint($0) }) else {
+                return UInt16(exactly: port).map { Endpoint(host: config.advertisedHost(for: host), port: $0) }
+            }
+            // `bootstrap` never changes, so `advertise_host` overrides it, unless the listener is still bound to that address.
+            guard config.advertiseHost != nil, founded.host != (host ?? config.listen.host) else { return founded }
+            return Endpoint(host: config.advertisedHost(for: host), port: founded.port)
         }
         let listen = config.listen
         guard let gossip = endpoint(mine?.gossip, listen.gossipHost, listen.gossip),
