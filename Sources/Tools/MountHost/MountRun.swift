@@ -176,6 +176,7 @@ package struct MountRun: Sendable {
         }
         var tasks = [Task { await endpoint.keepAlive() }, Task { await files.maintain() }] + background(files, found.id.kind)
         if found.id.kind == .volume, !options.readOnly { tasks.append(Task { await record.trackLosses(of: endpoint, files.commits) }) }
+        tasks.append(Task { await record.trackNeighbours(nodes) })
         if let file = tokenFile(connection) {
             let watch = TokenWatch(file: file, filesystem: found.id, client: connection.client, endpoint: endpoint, nodes: nodes)
             tasks.append(Task { await watch.run() })

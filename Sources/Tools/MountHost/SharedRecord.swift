@@ -50,6 +50,16 @@ final class SharedRecord: Sendable {
         }
     }
 
+    /// Keeps the addresses of the region's nodes current. A recovery must find a node after those of the mount's start are gone.
+    func trackNeighbours(_ nodes: RegionNodes) async {
+        while (try? await Task.sleep(for: .seconds(1))) != nil {
+            let addresses = nodes.candidates.map(\.address)
+            guard record.withLock({ $0.neighbours }) != addresses else { continue }
+            change { $0.neighbours = addresses }
+            try? describeJournal()
+        }
+    }
+
     func finishes() { change { $0.state = "finishing" } }
 
     func warn(_ text: String) { change { $0.warning = text } }
