@@ -40,8 +40,25 @@ struct GroupExamination {
                 Finding(.note, "content", "not checked for file systems that are deleted or in the trash, or that this token cannot read"))
         }
         let regions = await cluster.ask(Array(reporting.prefix(1)), within: .seconds(6)) { client in try await client.nodes() }
-        if let nodes = regions.first?.answer { out += available.compactMap { Self.storage(of: $0, among: nodes) } }
+        if let nodes = regions.first?.answer {
+            out += available.compactMap { Self.storage(of: $0, among: nodes) }
+            let pairs = available.filter { $0.id.kind == .nfs && replicas[$0.group]?.allSatisfy { $0.report.voters.count == 2 } == true }
+            out += Self.twoVoters(pairs, among: nodes)
+        }
         return await out + ContentExamination(cluster: cluster, rows: rows).findings(for: available)
+    }
+
+    /// The majority of two voters is both. A region with a third node gives it a vote without the operator's help.
+    private static func twoVoters(_ filesystems: [FilesystemReport], among nodes: [CatalogNodeReport]) -> [Finding] {
+        Dictionary(grouping: filesystems) { $0.region.name }.sorted { $0.key < $1.key }.compactMap { region, affected in
+            guard nodes.count(where: { $0.region.name == region && $0.state == "active" }) == 2 else { return nil }
+            let names = affected.prefix(10).map { "'\($0.label)'" }.joined(separator: ", ")
+            let rest = affected.count > 10 ? " and \(affected.count - 10) more" : ""
+            return Finding(
+                .doubtful, "region \(region)",
+                "its network file systems have two voters, so the loss of either node stops them: \(names)\(rest); "
+                    + "add a third node to \(region)")
+        }
     }
 
     /// A recovery can rebuild a volume in an on-demand region, after its replicated regions were removed.
