@@ -20,13 +20,14 @@ _START_TIMEOUT_S = 120
 
 @dataclass(frozen=True)
 class Cluster:
-    """How to reach a cluster. `directory` is set for a local one."""
+    """How to reach a cluster. `directory` is set for a local one, and `is_list` if the user gave several endpoints."""
 
     nodes: tuple[Node, ...]
     token: str = field(repr=False)
     directory: str | None = None
     ca_file: str | None = None
     learned_ca: str | None = field(default=None, repr=False)
+    is_list: bool = False
 
 
 def find(ca_file: str | None = None) -> Cluster:
@@ -46,7 +47,7 @@ def is_configured() -> bool:
     return bool(os.environ.get("ATOLL_CLUSTER")) or os.path.exists("atoll-data") or os.path.exists(_data_home() / "cluster/cluster.json")
 
 
-def remote(endpoint: str, token: str | None, ca_file: str | None = None) -> Cluster:
+def _address(endpoint: str) -> str:
     scheme = tls.SCHEME if endpoint.startswith(tls.SCHEME) else ""
     address = endpoint.removeprefix(scheme or "http://").removesuffix("/")
     if scheme and _ADDRESS.fullmatch(f"{address}:443"):
@@ -54,13 +55,25 @@ def remote(endpoint: str, token: str | None, ca_file: str | None = None) -> Clus
     match = _ADDRESS.fullmatch(address)
     if match is None or not 0 < int(match[2]) < 65536:
         raise InvalidError(f"invalid endpoint {endpoint!r}: expected the HOST:PORT of a node's HTTP API, or https://HOST:PORT")
+    return scheme + address
+
+
+def remote(endpoint: str, token: str | None, ca_file: str | None = None) -> Cluster:
+    """`endpoint` is one address, or several separated by commas."""
+    addresses = list(dict.fromkeys(map(_address, re.split(", *", endpoint))))
+    # Whoever can block the HTTPS endpoints could otherwise make the client send its token in clear text.
+    if len({address.startswith(tls.SCHEME) for address in addresses}) > 1:
+        raise InvalidError(
+            f"invalid endpoint {endpoint!r}: the list mixes HTTPS and plain HTTP; begin every address with https://, or none"
+        )
     if token is None:
         file = os.environ.get("ATOLL_TOKEN_FILE")
         token = _read_token(Path(file)) if file else os.environ.get("ATOLL_TOKEN", "")
     if not re.fullmatch(r"[!-~]+", token.strip()):
-        raise AuthError(f"no valid token for {address}; set ATOLL_TOKEN or ATOLL_TOKEN_FILE")
+        raise AuthError(f"no valid token for {addresses[0].removeprefix(tls.SCHEME)}; set ATOLL_TOKEN or ATOLL_TOKEN_FILE")
     ca_file = ca_file or os.environ.get("ATOLL_CA_FILE")
-    return Cluster((Node(scheme + address, None),), token.strip(), ca_file=os.path.abspath(ca_file) if ca_file else None)
+    nodes = tuple(Node(address, None) for address in addresses)
+    return Cluster(nodes, token.strip(), ca_file=os.path.abspath(ca_file) if ca_file else None, is_list=len(nodes) > 1)
 
 
 def local(directory: Path) -> Cluster:

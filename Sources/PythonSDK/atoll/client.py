@@ -14,12 +14,14 @@ from ._api.nodes import Nodes
 from ._api.transport import Transport
 from .exception import InvalidError, ServiceError
 
+_CHILD_ENDPOINTS_MAX = 16
 _default_lock = _fork.lock()
 
 
 class Client:
     """A cluster, a token, and the defaults for region and environment. Nothing is contacted until first use.
 
+    `endpoint` is the address of a node, or several separated by commas, of which the first that is ready is used.
     Without `endpoint` or `data_dir`, the cluster is found as the command line finds it. `region` is where requests go first.
     `environment` and `workspace` default to ATOLL_ENVIRONMENT and ATOLL_WORKSPACE, and `region` to ATOLL_REGION. A call that no node
     can serve is retried for `retry_for` seconds. For an `https://` endpoint, `ca_file` (default ATOLL_CA_FILE) holds
@@ -141,6 +143,10 @@ class Client:
         if region is not None and not addresses:
             raise ServiceError(f"no node of {region} is running; see `atoll status`")
         endpoint = addresses[0] if addresses else self._transport.nodes.best()
+        if cluster.is_list:
+            others = addresses or [node.address for node in self._transport.nodes.known()]
+            alike = [other for other in others if other.startswith(tls.SCHEME) == endpoint.startswith(tls.SCHEME)]
+            endpoint = ",".join(list(dict.fromkeys([endpoint, *alike]))[:_CHILD_ENDPOINTS_MAX])
         if cluster.ca_file is None and (learned := self._transport.nodes.authorities):
             variables["ATOLL_CA_FILE"] = tls.temporary_file(learned).name
         return {**variables, "ATOLL_ENDPOINT": endpoint, "ATOLL_TOKEN": cluster.token}

@@ -33,6 +33,8 @@ class Nodes:
     def __init__(self, seeds: Iterable[Node], region: str | None, authorities: str | None = None) -> None:
         self._nodes = {node.address: node for node in seeds}
         self._failed_at: dict[str, float] = {}
+        # Listed endpoints that were not ready. They stay last until they are known to be back: a retired node never is.
+        self._skipped: set[str] = set()
         self._lock = _fork.lock()
         self.region = region
         self.learned_at: float | None = None
@@ -47,7 +49,20 @@ class Nodes:
 
     def known(self) -> tuple[Node, ...]:
         with self._lock.get():
-            return tuple(self._nodes.values())
+            return tuple(sorted(self._nodes.values(), key=lambda node: node.address in self._skipped))
+
+    def unprobed(self) -> list[str]:
+        """The endpoints to choose from, if the user gave several and no node has answered yet."""
+        with self._lock.get():
+            is_open = self.learned_at is None and len(self._nodes) > 1 and all(node.region is None for node in self._nodes.values())
+            return list(self._nodes) if is_open else []
+
+    def chose(self, address: str) -> None:
+        """Records that the endpoints before `address` are not ready."""
+        with self._lock.get():
+            listed = list(self._nodes)
+            self._skipped = set(listed[: listed.index(address)])
+            self._failed_at.update(dict.fromkeys(self._skipped, time.monotonic()))
 
     def best(self, regions: Collection[str | None] | None = None) -> str:
         """With `regions`, only their nodes are candidates. None among them is the client's own region."""
@@ -61,7 +76,11 @@ class Nodes:
                     raise ServiceError(f"no node of {', '.join(sorted(map(str, allowed)))} is known; see `atoll status`")
             return min(
                 candidates,
-                key=lambda node: (max(self._failed_at.get(node.address, horizon), horizon), self._is_remote(node)),
+                key=lambda node: (
+                    max(self._failed_at.get(node.address, horizon), horizon),
+                    node.address in self._skipped,
+                    self._is_remote(node),
+                ),
             ).address
 
     def best_region(self) -> str | None:
@@ -74,13 +93,15 @@ class Nodes:
     def unreachable(self, address: str) -> None:
         """Behind a load balancer, no node's own address may be reachable. The balancer is tried again before the next of them."""
         with self._lock.get():
-            for node in self._nodes.values():
-                if node.region is None and node.address != address:
-                    self._failed_at.pop(node.address, None)
+            given = [node.address for node in self._nodes.values() if node.region is None and node.address not in self._skipped]
+            # Several dead endpoints would clear each other's failures forever.
+            if len(given) == 1 and given[0] != address:
+                self._failed_at.pop(given[0], None)
 
     def succeeded(self, address: str) -> None:
         with self._lock.get():
             self._failed_at.pop(address, None)
+            self._skipped.discard(address)
 
     def learn(self, members: Iterable[Member], answering_region: str | None) -> None:
         with self._lock.get():
@@ -88,7 +109,9 @@ class Nodes:
             self.learned_at = time.monotonic()
             for member in members:
                 self._nodes[member.address] = Node(member.address, member.region)
-                if not member.is_alive:
+                if member.is_alive:
+                    self._skipped.discard(member.address)
+                else:
                     self._failed_at[member.address] = time.monotonic()
 
     def _is_remote(self, node: Node) -> bool:

@@ -11,7 +11,7 @@ import httpx
 
 from .. import _fork, _threads
 from ..exception import ExecutionError, InvalidError, NotFoundError, ServiceError, TimeoutError
-from . import errors, tls
+from . import errors, probes, tls
 from .connections import Connections
 from .nodes import Member, Nodes
 
@@ -136,6 +136,13 @@ class Transport:
         retry = Retry(self)
         while True:
             node = self.nodes.best()
+            if listed := self.nodes.unprobed():
+                try:
+                    node = probes.choose(listed, self._connections.get())
+                except errors.NotSentError as error:
+                    retry.failed(node, error)
+                    continue
+                self.nodes.chose(node)
             try:
                 return self._learn(node)
             except TRANSIENT as error:
