@@ -105,6 +105,7 @@ final class FakeCluster: Sendable {
     private func reply(to head: HTTPRequestHead, _ body: [UInt8], on node: Int) -> (Int, [UInt8])? {
         state.withLock { state -> (Int, [UInt8])? in
             guard state.nodes[node].isAlive else { return nil }
+            if head.uri == "/healthz" || head.uri == "/readyz" { return (200, []) }
             state.requests.append(head.uri)
             do {
                 let bytes = try state.route(head, body, node)

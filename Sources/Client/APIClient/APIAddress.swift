@@ -1,4 +1,5 @@
 package import APISchema
+package import FileAPI
 internal import Primitives
 
 /// The address of a node's API as text: `HOST:PORT` for plain HTTP, `https://HOST:PORT` for HTTPS.
@@ -12,6 +13,22 @@ package enum APIAddress {
         guard !rest.contains("/") else { return nil }
         guard isSecure(text) else { return HostPort(String(rest)) == nil ? nil : String(rest) }
         return (HostPort(String(rest)) ?? HostPort("\(rest):443")).map { secure($0.description) }
+    }
+
+    /// Normalizes one address, or several that are separated by commas. A list must not mix HTTPS and plain HTTP: whoever can block the
+    /// HTTPS endpoints could otherwise make the client send its token in clear text.
+    package static func parseList(_ text: String) throws(FileFailure) -> [String] {
+        func invalid(_ cause: String) -> FileFailure { FileFailure(.invalid, operation: "connect", object: "", cause: cause) }
+        var addresses: [String] = []
+        for (position, item) in text.split(separator: ",", omittingEmptySubsequences: false).enumerated() {
+            let word = String(item.drop { position > 0 && $0 == " " })
+            guard let address = parse(word) else { throw invalid("\"\(word)\" is not a valid host:port") }
+            if !addresses.contains(address) { addresses.append(address) }
+        }
+        guard Set(addresses.map(isSecure)).count == 1 else {
+            throw invalid("the list mixes HTTPS and plain HTTP; begin every address with https://, or none")
+        }
+        return addresses
     }
 
     package static func isSecure(_ address: String) -> Bool { address.hasPrefix(securePrefix) }

@@ -35,7 +35,7 @@ public struct Client: Sendable {
     private let options: Options
     private var environment: String { options.environment ?? "main" }
 
-    /// Connects to the first endpoint that answers, checks the token, and learns the other nodes of that node's region.
+    /// Connects to the first endpoint that is ready, checks the token, and learns the other nodes of that node's region.
     ///
     /// - Parameters:
     ///   - endpoints: Addresses of nodes, as `https://HOST:PORT`, `http://HOST:PORT` or `HOST:PORT`, in order of preference.
@@ -47,7 +47,8 @@ public struct Client: Sendable {
 
     /// Connects to the cluster that the process's environment variables name.
     ///
-    /// `ATOLL_ENDPOINT` is the address of a node. The token comes from the file `ATOLL_TOKEN_FILE`, or else from `ATOLL_TOKEN`.
+    /// `ATOLL_ENDPOINT` is the address of a node, or several separated by commas. The token comes from the file `ATOLL_TOKEN_FILE`, or
+    /// else from `ATOLL_TOKEN`.
     public static func connect(options: Options = Options()) async throws(AtollError) -> Client {
         try await connect(variables: ProcessInfo.processInfo.environment, options: options)
     }

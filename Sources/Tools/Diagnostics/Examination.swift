@@ -5,7 +5,7 @@ package import LocalCluster
 package enum Examination {
     package static func findings(_ cluster: any ClusterSelection) async throws -> [Finding] {
         let directory = ClusterDirectory(cluster.dataDirectory)
-        let isRemote = try RemoteEndpoint.named(by: cluster, "doctor") != nil
+        let isRemote = try RemoteEndpoint.isNamed(by: cluster, "doctor")
         let nodes = isRemote ? [] : MachineExamination.nodes(of: directory)
         var findings = await MachineExamination(directory: directory.path, nodes: nodes).findings()
         var reached: ClusterNodes?

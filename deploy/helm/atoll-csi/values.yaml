@@ -9,6 +9,7 @@ image:
   pullSecrets: []
 
 # Required: the nodes of the nearest region, such as https://atoll.storage.svc:7443.
+# Separate several addresses by commas; with --set, write each comma as '\,'.
 endpoint: ""
 # CA certificates to trust besides the system's, as PEM: --set-file ca=authority/ca.pem
 ca: ""

@@ -1,18 +1,22 @@
 import APIClient
 import Console
+import FileAPI
 import Foundation
 
 /// The Atoll cluster of a plugin. Each call brings its own token.
 struct ClusterAccess: Sendable {
-    let endpoint: String
+    private let addresses: [String]
     let caFile: String?
 
+    /// As `--endpoint` takes it.
+    var endpoint: String { addresses.joined(separator: ",") }
+
     init(endpoint: String, caFile: String?) throws {
-        guard let address = APIAddress.parse(endpoint) else {
-            throw CommandFailure.usage("csi", "--endpoint", "\"\(endpoint)\" is not a valid address", hint: "give https://HOST:PORT")
+        do throws(FileFailure) { addresses = try APIAddress.parseList(endpoint) } catch {
+            throw CommandFailure.usage("csi", "--endpoint", error.cause, hint: "give https://HOST:PORT")
         }
         if let caFile { _ = try LocalFiles.text(caFile) }
-        (self.endpoint, self.caFile) = (address, caFile)
+        self.caFile = caFile
     }
 
     /// The first line of the Secret's key, as in a token file. `reference` is the field that names the Secret.
@@ -27,7 +31,9 @@ struct ClusterAccess: Sendable {
 
     func withClient<Value>(_ token: String, _ body: (APIClient) async throws -> Value) async throws -> Value {
         let options = APIClientOptions(timeout: .seconds(20), retryFor: .seconds(3))
-        let client = APIClient(address: endpoint, token: token, options: options, trust: ClientTrust(caFile: caFile))
+        let trust = ClientTrust(caFile: caFile)
+        let address = try await EndpointChoice.choose(among: addresses, trust: trust)
+        let client = APIClient(address: address, token: token, options: options, trust: trust)
         defer { Task { await client.shutdown() } }
         return try await body(client)
     }

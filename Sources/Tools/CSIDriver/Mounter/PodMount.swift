@@ -169,8 +169,12 @@ struct PodMount: Sendable {
     private func nodeAddress(_ authorities: String?) async -> String {
         let token = (try? TokenFile.first(path(.token))) ?? ""
         let options = APIClientOptions(timeout: .seconds(5), connectTimeout: .seconds(1), retryFor: .zero)
-        let client = APIClient(address: order.endpoint, token: token, options: options, trust: ClientTrust(caFile: authorities))
-        var address = order.endpoint
+        let trust = ClientTrust(caFile: authorities)
+        // If no endpoint answers, `atoll mount` reports why.
+        guard var address = try? await EndpointChoice.choose(among: APIAddress.parseList(order.endpoint), trust: trust) else {
+            return order.endpoint
+        }
+        let client = APIClient(address: address, token: token, options: options, trust: trust)
         if let node = try? await client.status().node, let member = try? await client.members().first(where: { $0.id == node }),
             let own = APIAddress.choose(from: member.endpoints, like: address),
             (try? await client.sharingConnections(address: own, token: token).status().node) == node

@@ -44,7 +44,7 @@ package struct LiveComparisonJob: Sendable {
     package func run() async throws {
         defer { progress.clear() }
         // ATOLL_ENDPOINT alone does not count: scripts that export it expect compare to use the local cluster.
-        let remote = cluster.endpoint == nil ? nil : try RemoteEndpoint.named(by: cluster, "compare")
+        let remote = cluster.endpoint == nil ? nil : try await RemoteEndpoint.named(by: cluster, "compare")
         let directory = ClusterDirectory(cluster)
         let local: ClusterNodes.Local? =
             remote == nil ? ClusterNodes.Local(file: try ClusterFile.require(directory, "compare"), directory: directory) : nil

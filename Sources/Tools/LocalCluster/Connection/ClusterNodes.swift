@@ -34,7 +34,7 @@ package struct ClusterNodes: Sendable {
     }
 
     package static func find(_ options: any ClusterSelection, _ operation: String) async throws -> ClusterNodes {
-        if let remote = try RemoteEndpoint.named(by: options, operation) { return try await ask(remote, operation) }
+        if let remote = try await RemoteEndpoint.named(by: options, operation) { return try await ask(remote, operation) }
         let directory = ClusterDirectory(options)
         return ClusterNodes(try ClusterFile.require(directory, operation), directory)
     }

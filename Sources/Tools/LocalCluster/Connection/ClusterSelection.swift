@@ -1,7 +1,7 @@
 /// Identifies a cluster: a local one by its directory, or any by the address of a node. Unset values come from the environment.
 package protocol ClusterSelection: Sendable {
     var dataDirectory: String? { get }
-    /// `host:port`.
+    /// `host:port`, or several separated by commas.
     var endpoint: String? { get }
     var tokenFile: String? { get }
 }

@@ -6,7 +6,7 @@ import Primitives
 
 /// Which node a verb talks to, and with which token.
 ///
-/// `--endpoint` or `ATOLL_ENDPOINT` (host:port) with `ATOLL_TOKEN`, `ATOLL_TOKEN_FILE` or `--token-file` names a node of
+/// `--endpoint` or `ATOLL_ENDPOINT` (host:port, or a list) with `ATOLL_TOKEN`, `ATOLL_TOKEN_FILE` or `--token-file` names a node of
 /// any cluster; otherwise it is a running node of the local cluster: of the region of `--region`, of the
 /// first region, or of any.
 package struct Connection: Sendable {
@@ -18,6 +18,8 @@ package struct Connection: Sendable {
         case any
         /// One of the last region that runs. It outlives faults in the first region, which is the default primary.
         case last
+
+        fileprivate var region: String? { if case .region(let region) = self { region } else { nil } }
     }
 
     package let client: APIClient
@@ -28,12 +30,11 @@ package struct Connection: Sendable {
     /// When the command has to be over.
     package let end: ContinuousClock.Instant?
 
-    /// `limit` bounds the whole command, in place of the bounds of its requests.
-    private static func open(_ options: any ClusterSelection, _ choice: Choice, limit: Duration?, _ operation: String) async throws
-        -> Connection
-    {
-        let end = limit.map { ContinuousClock.now + $0 }
-        if let remote = try RemoteEndpoint.named(by: options, operation) { return try await open(remote, choice, end, operation) }
+    /// `end` bounds the whole command, in place of the bounds of its requests.
+    private static func open(
+        _ options: any ClusterSelection, _ remote: RemoteEndpoint?, _ choice: Choice, _ end: ContinuousClock.Instant?, _ operation: String
+    ) async throws -> Connection {
+        if let remote { return try await open(remote, choice, end, operation) }
         let directory = ClusterDirectory(options)
         let cluster = try ClusterFile.require(directory, operation)
         var candidates = cluster.nodes
@@ -119,12 +120,13 @@ package struct Connection: Sendable {
         _ options: any ClusterSelection, _ choice: Choice, limit: Duration? = nil, _ operation: String,
         _ body: (Connection) async throws -> Result
     ) async throws -> Result {
-        let connection = try await open(options, choice, limit: limit, operation)
+        let end = limit.map { ContinuousClock.now + $0 }
+        let remote = try await RemoteEndpoint.named(by: options, in: choice.region, limit: limit, operation)
+        let connection = try await open(options, remote, choice, end, operation)
         // Bytes that flow are bounded by no request: what is not over then is ended.
         let cancelTimer = connection.end.map { Interruption.enforce(limit ?? .zero, after: $0 - .now + .milliseconds(500), operation) }
         defer { cancelTimer?() }
         do {
-            let remote = try RemoteEndpoint.named(by: options, operation)
             let result = try await telling(operation, to: remote, in: connection.directory) { try await body(connection) }
             await connection.client.shutdown()
             return result

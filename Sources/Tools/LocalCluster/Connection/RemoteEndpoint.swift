@@ -1,5 +1,6 @@
 import APIClient
 import Console
+import FileAPI
 import Foundation
 import Primitives
 
@@ -12,13 +13,39 @@ package struct RemoteEndpoint: Sendable {
     /// Where the address came from, for errors.
     let source: String
 
-    /// Nil where a local cluster is meant.
-    package static func named(by options: any ClusterSelection, _ operation: String) throws -> RemoteEndpoint? {
+    /// Nil where a local cluster is meant. Of several endpoints it chooses one that answers, in `region` if that is given.
+    /// The choice takes at most half of the command's `limit`.
+    package static func named(by options: any ClusterSelection, in region: String? = nil, limit: Duration? = nil, _ operation: String)
+        async throws
+        -> RemoteEndpoint?
+    {
+        guard let (addresses, token, source) = try given(by: options, operation) else { return nil }
+        do throws(FileFailure) {
+            let address = try await EndpointChoice.choose(
+                among: addresses, in: region.map { EndpointChoice.Region($0, token: token) },
+                within: min(EndpointChoice.timeout, limit.map { $0 / 2 } ?? EndpointChoice.timeout))
+            return RemoteEndpoint(address: address, token: token, source: source)
+        } catch {
+            var failure = CommandFailure(error, operation)
+            failure.object = source
+            throw failure
+        }
+    }
+
+    /// Whether `named` would return a node. It sends no request.
+    package static func isNamed(by options: any ClusterSelection, _ operation: String) throws -> Bool {
+        try given(by: options, operation) != nil
+    }
+
+    private static func given(by options: any ClusterSelection, _ operation: String) throws -> (
+        addresses: [String], token: String, source: String
+    )? {
         let environment = ProcessInfo.processInfo.environment
         let source = options.endpoint == nil ? "ATOLL_ENDPOINT" : "--endpoint"
         guard let text = options.endpoint ?? (options.dataDirectory == nil ? environment["ATOLL_ENDPOINT"] : nil) else { return nil }
-        guard let address = APIAddress.parse(text) else {
-            throw CommandFailure.usage(operation, source, "\"\(text)\" is not a valid host:port", hint: "give the HTTP address of a node")
+        let addresses: [String]
+        do throws(FileFailure) { addresses = try APIAddress.parseList(text) } catch {
+            throw CommandFailure.usage(operation, source, error.cause, hint: "give the HTTP address of a node")
         }
         var token = environment["ATOLL_TOKEN"] ?? ""
         if let file = options.tokenFile ?? environment["ATOLL_TOKEN_FILE"] {
@@ -27,6 +54,6 @@ package struct RemoteEndpoint: Sendable {
                 try TokenFile.first(file)
             }
         }
-        return RemoteEndpoint(address: address, token: token, source: source)
+        return (addresses, token, source)
     }
 }

@@ -1,3 +1,4 @@
+import APIClient
 import Console
 import Foundation
 
@@ -22,12 +23,23 @@ struct FstabOptions {
     private(set) var retry: Duration? = .seconds(60)
 
     init(_ call: HelperCall) throws {
-        for option in call.options where !Self.handledByCaller.contains(option) && !Self.prefixesOfCaller.contains(where: option.hasPrefix)
-        {
+        for option in Self.joiningEndpoints(call.options)
+        where !Self.handledByCaller.contains(option) && !Self.prefixesOfCaller.contains(where: option.hasPrefix) {
             if let (argument, isSet) = Self.generic[option] {
                 arguments = arguments.filter { $0 != argument } + (isSet ? [argument] : [])
             } else if !Self.alwaysSet.contains(option) {
                 try add(option, from: call.tool)
+            }
+        }
+    }
+
+    /// Commas separate both options and endpoints. An address is never an option, so one that follows `endpoint=` continues its list.
+    private static func joiningEndpoints(_ options: [String]) -> [String] {
+        options.reduce(into: [String]()) { joined, option in
+            if joined.last?.hasPrefix("endpoint=") == true, !option.contains("="), APIAddress.parse(option) != nil {
+                joined[joined.count - 1] += "," + option
+            } else {
+                joined.append(option)
             }
         }
     }

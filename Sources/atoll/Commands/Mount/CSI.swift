@@ -17,7 +17,7 @@ struct CSIDriverCommand: AsyncParsableCommand {
     @Option(help: ArgumentHelp("That socket as the kubelet sees it (default: the same).", valueName: "path")) var kubeletSocket: String?
     @Option(help: ArgumentHelp("Socket of `atoll csi mounter`.", valueName: "path")) var mounterSocket: String
     @Option(help: ArgumentHelp("Name of this Kubernetes node.", valueName: "name")) var nodeId: String
-    @Option(help: ArgumentHelp("Address of the Atoll nodes in this region.", valueName: "address")) var endpoint: String
+    @Option(help: ArgumentHelp("Comma-separated addresses of this region's Atoll nodes.", valueName: "address")) var endpoint: String
     @Option(help: ArgumentHelp("CA certificate for an HTTPS endpoint.", valueName: "file")) var caFile: String?
     @Option(help: ArgumentHelp("Name of the CSIDriver object.", valueName: "name")) var driverName = "csi.atoll.storage"
     @Flag(help: "Report problems of mounts as events of their pods. Needs a service account that may create events.") var events = false
@@ -55,7 +55,7 @@ struct CSIController: AsyncParsableCommand {
         commandName: "controller", abstract: "Create, expand and delete the file systems of claims.")
 
     @Option(help: ArgumentHelp("Socket on which to serve the provisioner and the resizer.", valueName: "path")) var socket: String
-    @Option(help: ArgumentHelp("Address of the Atoll nodes in this region.", valueName: "address")) var endpoint: String
+    @Option(help: ArgumentHelp("Comma-separated addresses of this region's Atoll nodes.", valueName: "address")) var endpoint: String
     @Option(help: ArgumentHelp("CA certificate for an HTTPS endpoint.", valueName: "file")) var caFile: String?
     @Option(help: ArgumentHelp("Name of the CSIDriver object.", valueName: "name")) var driverName = "csi.atoll.storage"
 

@@ -21,7 +21,8 @@ struct EndpointOptions: ParsableArguments, ClusterSelection {
 
     @Option(
         help: ArgumentHelp(
-            "Connect to this node of any cluster instead of the local cluster (or set ATOLL_ENDPOINT). For TLS, begin with https://.",
+            "Connect to this node of any cluster instead of the local cluster (or set ATOLL_ENDPOINT). For TLS, begin with https://. "
+                + "Of several nodes, separated by commas, the first that is ready is used.",
             valueName: "host:port"))
     var endpoint: String?
 
