@@ -60,6 +60,9 @@ enum MessageSamples {
                     TimePart(.link, in: RegionID("b"), count: 2, microseconds: 70_000),
                 ]),
         ]
+            + [.message(.raft(batch)), .probe, .confirmation(relay: NodeID(3)), .rerouted].map { (content: RelayedMessage.Content) in
+                Message.relayed(RelayedMessage(origin: NodeID(1), directory: 9, target: NodeID(2), lane: .bulk, content: content))
+            }
     }
 
     static var commands: [FilesCommand] {

@@ -33,7 +33,7 @@ extension TestCluster {
                     case .call(_, .compound(let compound, _)) where compound.requests.contains(where: \.isOfVersionThree):
                         faults.append("node \(node + 1) asks an older program for what it does not know: \(compound.requests)")
                     case .raft, .call, .answer: break
-                    case .tellingCall, .tellingAnswer, .expiringCall:
+                    case .tellingCall, .tellingAnswer, .expiringCall, .relayed:
                         faults.append("node \(node + 1) sends a message that an older version cannot decode")
                     }
                 }

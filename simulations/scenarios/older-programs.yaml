@@ -13,7 +13,7 @@ clients:
   - {filesystem: data}
 duration_s: 60
 faults:
-  - {at_s: 5, for_s: 30, upgrade: us-east-1/1, wire: [-4, -3]}
-  - {at_s: 15, upgrade: us-east-1/2, wire: -4}
-  - {at_s: 25, for_s: 20, upgrade: ap-northeast-1/1, wire: -4}
+  - {at_s: 5, for_s: 30, upgrade: us-east-1/1, wire: [-5, -4]}
+  - {at_s: 15, upgrade: us-east-1/2, wire: -5}
+  - {at_s: 25, for_s: 20, upgrade: ap-northeast-1/1, wire: -5}
 expect: {operations_min: 300, commits_min: 20, recovery_max_s: 60}

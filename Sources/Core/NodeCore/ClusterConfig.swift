@@ -70,6 +70,10 @@ package struct NodeSettings: Sendable {
 package enum NodeMutant: Hashable, Sendable {
     /// Copies made long ago count without being asked for again.
     case copiesTakenForFresh
+    /// No relay is sought for a cut link.
+    case noRelays
+    /// A volume's messages take any relay, whatever its region.
+    case relaysIgnoreRegions
     /// A commit is proposed though too few regions hold its chunks.
     case commitBeforeChunks
     /// A commit drops what its session has staged, and tells that nothing had changed.

@@ -81,6 +81,9 @@ package enum NodeNotice: Sendable, Hashable {
     case roleChanged(GroupID, role: String, term: UInt64, leader: NodeID?)
     case member(NodeID, status: String)
     case region(RegionID, reachable: Bool)
+    /// Messages to a peer take another relay, or have none left.
+    case relay(to: NodeID, through: NodeID?)
+    case disk(of: NodeID, isStalled: Bool)
     case groupStarted(GroupID, FilesystemID?)
     case groupRemoved(GroupID)
     /// A replica has halted; reported once. The node and its other groups keep running.

@@ -31,6 +31,8 @@ package enum Event: Sendable {
     // Gossip.
     /// This node's disk, measured now and then: its size, and what content may still take.
     case disk(capacity: UInt64, free: UInt64)
+    /// The verdict of the host's `StallDetector` has changed.
+    case diskStalled(Bool)
     case gossip(from: Endpoint, Boxed<SWIMPacket>)
     indirect case syncRequest(SyncToken, SyncPayload)
     indirect case syncReply(SyncID, SyncPayload)

@@ -94,9 +94,8 @@ package struct NodeState {
         case .recovery(let step): recover(step)
         case .peerConnected(let peer): peerConnected(peer)
         case .peerAccepted(let peer): node.resendCalls(to: peer)
-        case .peerLost(let peer):
-            peerLost(peer)
-            mover.driveFetches(.nodeLost(peer), &node)
+        case .peerLost(let peer): peerLost(peer)
+        case .diskStalled(let isStalled): ownDiskChanged(isStalled: isStalled)
         case .disk, .gossip, .syncRequest, .syncReply, .syncFailed, .leave: gossip(event)
         case .joinRequest(let token, let from, let request): admission.serveJoin(token, from: from, request, &node)
         case .disowned(let peer): admission.wasDisowned(by: peer, &node)

@@ -58,6 +58,9 @@ static const atoll_builtin assets[] = {
     {"scenarios", "core-goes-on", (const unsigned char[]){
 #embed "../../../simulations/scenarios/core-goes-on.yaml"
     , 0}},
+    {"scenarios", "cut-link", (const unsigned char[]){
+#embed "../../../simulations/scenarios/cut-link.yaml"
+    , 0}},
     {"scenarios", "flapping-link", (const unsigned char[]){
 #embed "../../../simulations/scenarios/flapping-link.yaml"
     , 0}},
@@ -177,6 +180,9 @@ static const atoll_builtin assets[] = {
     , 0}},
     {"scenarios", "slow-survivors", (const unsigned char[]){
 #embed "../../../simulations/scenarios/slow-survivors.yaml"
+    , 0}},
+    {"scenarios", "stalled-disk", (const unsigned char[]){
+#embed "../../../simulations/scenarios/stalled-disk.yaml"
     , 0}},
     {"scenarios", "steady-12", (const unsigned char[]){
 #embed "../../../simulations/scenarios/steady-12.yaml"

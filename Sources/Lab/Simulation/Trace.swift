@@ -75,6 +75,8 @@ extension Event {
         case .computed: 40
         case .recovery: 41
         case .peerAccepted: 42
+        case .message(_, .relayed, _): 43
+        case .diskStalled: 44
         }
     }
 

@@ -119,7 +119,10 @@ package struct NodeStatus: Sendable {
     package var featureLevel = FeatureLevel.baseline
     package var supportedFeatureLevel = FeatureLevel.newest
     package var certificateExpiry: CertificateExpiry?
+    package var isDiskStalled = false
     /// Collected with any `Detail`.
+    package var partialFaults: [PartialFault] = []
+
     package var outages: [Outage] = []
     package var content: [ContentHealth] = []
     package init(

@@ -57,3 +57,13 @@ extension [Outage] {
         }
     }
 }
+
+extension [PartialFault] {
+    var metrics: [NodeStatus.Metric] {
+        prefix(100).map {
+            NodeStatus.Metric(
+                name: "atoll_partial_fault", help: "1 for this node's stalled disk, and for each live peer that it cannot connect to.",
+                kind: .gauge, labels: [("kind", $0.kind.rawValue), ("peer", $0.peer ?? "")], value: 1)
+        }
+    }
+}

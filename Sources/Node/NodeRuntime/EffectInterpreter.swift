@@ -28,6 +28,11 @@ final class EffectInterpreter: Sendable {
     /// Entries of the log wait for room on the disk.
     var isDiskFull: Bool { log.isFull }
 
+    var diskActivity: DiskWatchdog.Activity {
+        let (pending, completed) = log.writeCounts
+        return DiskWatchdog.Activity(isBusy: pending > 0 || !waiters.isEmpty || data.exchange.isStoring, completedLogWrites: completed)
+    }
+
     init(
         network: PeerNetwork, gossip: GossipSocket, log: WriteAheadLog, data: DataPlane, snapshots: SnapshotExchange,
         waiters: RequestWaiters,
@@ -146,6 +151,9 @@ final class EffectInterpreter: Sendable {
         case .member(let node, let status): logger.info("member", metadata: ["member": "\(node)", "status": "\(status)"])
         case .region(let region, let reachable):
             logger.warning("region", metadata: ["of": "\(region)", "reachable": "\(reachable)"])
+        case .relay(let peer, let relay):
+            logger.warning("no direct connection", metadata: ["to": "\(peer)", "relay": "\(relay?.description ?? "none")"])
+        case .disk(let node, let isStalled): logger.warning("disk", metadata: ["of": "\(node)", "stalled": "\(isStalled)"])
         case .groupStarted(let group, let filesystem):
             logger.info("group started", metadata: ["group": "\(group)", "filesystem": "\(filesystem?.description ?? "catalog")"])
         case .groupRemoved(let group): logger.info("group removed", metadata: ["group": "\(group)"])

@@ -234,8 +234,14 @@ extension LiveNode: NodeService {
             metrics: [])
         status.featureLevel = view.featureLevel
         status.certificateExpiry = certificates.expiry
-        if detail != nil { (status.outages, status.content) = await loop.read { ($0.outages, $0.contentAtRisk) } }
-        if detail == .metrics { status.metrics = await metrics(view) + status.outages.metrics + status.content.metrics }
+        status.isDiskStalled = watchdog.isStalled
+        if detail != nil {
+            (status.outages, status.content, status.partialFaults) = await loop.read { ($0.outages, $0.contentAtRisk, $0.partialFaults) }
+        }
+        if detail == .metrics {
+            let own = status.partialFaults.filter { $0.kind == .cutLink || status.isDiskStalled && $0.node == config.node.name }
+            status.metrics = await metrics(view) + status.outages.metrics + status.content.metrics + own.metrics
+        }
         if detail == .sizes { status.groups = await addingSizes(to: status.groups) }
         return status
     }

@@ -44,6 +44,8 @@ package final class LiveNode: Sendable {
     package let audit: AuditLog?
     private let removedPeers = RemovedPeers()
     private let maintenance: Maintenance
+    let watchdog: DiskWatchdog
+
     private let bucket: BucketMaintenance?
     private let started: Instant
     let life = Mutex(Life())
@@ -92,6 +94,8 @@ package final class LiveNode: Sendable {
         loop = parts.loop
         data = parts.data
         receiver = parts.receiver
+        watchdog = DiskWatchdog(directory: config.dataDirectory)
+
         let bucket = BucketMaintenance(config: config, store: parts.data.store, loop: parts.loop, logger: logger)
         self.bucket = bucket
         storageSampler = BlockingSampler<StorageSample>(label: "atoll.statistics", timeoutMilliseconds: 500) {
@@ -144,6 +148,7 @@ package final class LiveNode: Sendable {
             onHalt: { [weak self] in self?.halted($0) })
         life.withLock { $0.isDiskFull = { interpreter.isDiskFull } }
         loop.start { interpreter.interpret($0) }
+        watchdog.start(activity: { interpreter.diskActivity }, onChange: { [loop] in loop.post(.diskStalled($0)) })
         let directories = PeerDirectories(directory, known: parts.peerDirectories, network: network, logger: logger)
         removedPeers.start(loop: loop, network: network, directories: directories, clock: clock, logger: logger)
         bucket?.start(directory: directory.store) { [weak self] in self?.failed($0) }
@@ -228,6 +233,8 @@ package final class LiveNode: Sendable {
         certificates.stop()
         await audit?.close()
         maintenance.stop()
+        watchdog.stop()
+
         log.close()
         do throws(StorageError) { try data.store.close() } catch {
             logger.warning("the chunk store did not close", metadata: ["error": "\(error)"])

@@ -39,6 +39,8 @@ final class LogAppender: Sendable {
         /// they are given to it again one by one.
         var isFull = false
         var hasFailed = false
+        var completed: UInt64 = 0
+
     }
 
     /// Between two attempts on a full disk.
@@ -62,6 +64,8 @@ final class LogAppender: Sendable {
 
     /// The disk had no room for the oldest write, which waits for some.
     var isFull: Bool { state.withLock { $0.isFull } }
+
+    var writeCounts: (pending: Int, completed: UInt64) { state.withLock { ($0.writes.count, $0.completed) } }
 
     /// To be called from one thread.
     func append(_ records: [LogRecord], durable end: @escaping @Sendable () -> Void) {
@@ -173,7 +177,9 @@ final class LogAppender: Sendable {
     private static func take(_ error: StorageError?, _ state: inout State, _ outcome: inout Outcome) {
         guard !state.hasFailed else { return }
         switch error {
-        case nil: outcome.durable = state.writes.removeFirst().end
+        case nil:
+            outcome.durable = state.writes.removeFirst().end
+            state.completed += 1
         case .noSpace?:
             outcome.isNews = !state.isFull
             state.isFull = true

@@ -12,6 +12,8 @@ final class RequestWaiters: Sendable {
     }
     private let state = Mutex(State())
 
+    var isEmpty: Bool { state.withLock { $0.waiting.isEmpty } }
+
     /// Posts what `make` builds for a new request id, and waits for its reply. A cancelled task is
     /// told to the core, which answers then.
     func ask(_ post: @escaping @Sendable (Event) -> Void, _ make: (RequestID) -> Event) async -> Reply {

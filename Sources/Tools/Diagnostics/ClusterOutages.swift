@@ -17,6 +17,10 @@ package enum ClusterOutages {
             .sorted { $0.group.rawValue < $1.group.rawValue }
     }
 
+    package static func partialFaults(_ rows: [StatusRows.Row]) -> [PartialFault] {
+        Set(rows.flatMap(\.partialFaults)).sorted { $0.condition < $1.condition }
+    }
+
     /// The file systems that lack copies, as their leaders last found them.
     package static func content(_ rows: [StatusRows.Row]) -> [ContentHealth] {
         Dictionary(grouping: rows.flatMap(\.content), by: \.filesystem).values

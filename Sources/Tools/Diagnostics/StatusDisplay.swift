@@ -23,6 +23,7 @@ package enum StatusDisplay {
                     $0.field("data_dir", directory.path)
                     $0.field("nodes", rows)
                     $0.field("outages", ClusterOutages.merged(rows))
+                    $0.field("partial_faults", ClusterOutages.partialFaults(rows))
                     $0.field("content", ClusterOutages.content(rows))
                     $0.field("faults", faults)
                 }
@@ -45,7 +46,7 @@ package enum StatusDisplay {
         Terminal.line(Terminal.outputIsTerminal ? "Regions are network namespaces in \(subnet); \(words)." : "network\t\(subnet)\t\(words)")
     }
 
-    /// One line per halted replica, unavailable group and file system with unreachable content.
+    /// One line per halted replica, unavailable group, partial fault and file system with unreachable content.
     /// In a pipe the first field distinguishes it from a node's row.
     private static func showProblems(_ rows: [StatusRows.Row]) {
         for finding in HaltedReplicas.findings(rows) {
@@ -56,7 +57,12 @@ package enum StatusDisplay {
             let text = Terminal.escaped("\(outage.subject) is \(outage.condition); \(outage.advice)")
             Terminal.line(Terminal.outputIsTerminal ? "Unavailable: \(text)." : "unavailable\t\(text)")
         }
+        for fault in ClusterOutages.partialFaults(rows) {
+            let text = Terminal.escaped("\(fault.condition); \(fault.advice)")
+            Terminal.line(Terminal.outputIsTerminal ? "Degraded: \(text)." : "degraded\t\(text)")
+        }
         let content = ClusterOutages.content(rows)
+
         for health in content where health.unreachableChunks > 0 {
             let text = Terminal.escaped("\(health.subject) has \(health.condition); \(health.advice)")
             Terminal.line(Terminal.outputIsTerminal ? "Error: \(text)." : "content\t\(text)")
@@ -91,6 +97,7 @@ package enum StatusDisplay {
                 $0.field("seen_by", found.seen?.by)
                 $0.field("nodes", rows)
                 $0.field("outages", ClusterOutages.merged(rows))
+                $0.field("partial_faults", ClusterOutages.partialFaults(rows))
                 $0.field("content", ClusterOutages.content(rows))
             }
         }

@@ -20,6 +20,8 @@ package enum StatusRows {
         var dataDirectory: String?
         var groups: [GroupReport] = []
         var outages: [Outage] = []
+        var partialFaults: [PartialFault] = []
+
         var content: [ContentHealth] = []
 
         package func write(to writer: inout JSONWriter) {
@@ -52,7 +54,7 @@ package enum StatusRows {
                 endpoints: known?.endpoints ?? [], dataDirectory: nil)
             guard let report = reports.first(where: { $0.node.id == node.id })?.answer else { return row }
             (row.pid, row.state, row.groups, row.dataDirectory) = (report.process, report.state, report.groups, report.dataDirectory)
-            (row.outages, row.content) = (report.outages, report.content)
+            (row.outages, row.content, row.partialFaults) = (report.outages, report.content, report.partialFaults)
             row.endpoints = report.endpoints.sorted { $0.name < $1.name }
             return row
         }
@@ -97,7 +99,7 @@ package enum StatusRows {
             let report = try await Bounded.run(.seconds(2)) { try await client.status() }
             row.state = report.state
             row.groups = report.groups
-            (row.outages, row.content) = (report.outages, report.content)
+            (row.outages, row.content, row.partialFaults) = (report.outages, report.content, report.partialFaults)
         } catch {
             row.state = (error as? FileFailure)?.has(.tokenRejected) == true ? refused : "no answer"
         }

@@ -23,6 +23,8 @@ package struct NodeReport: Sendable, Hashable {
     package var certificateExpiry: CertificateExpiry?
     /// Empty from a node of an older version.
     package var outages: [Outage] = []
+    package var partialFaults: [PartialFault] = []
+
     /// The file systems led here that lacked copies at their last survey.
     package var content: [ContentHealth] = []
 
@@ -86,6 +88,7 @@ extension NodeReport: JSONEncodable {
             $0.field("endpoints", endpoints: endpoints)
             $0.field("groups", groups)
             $0.field("outages", outages)
+            $0.field("partial_faults", partialFaults)
             $0.field("content", content)
             $0.field("feature_level", featureLevel)
             $0.field("supported_feature_level", supportedFeatureLevel)
@@ -104,6 +107,7 @@ extension NodeReport: JSONEncodable {
         supportedFeatureLevel = json["supported_feature_level"]?.uint64
         certificateExpiry = json["certificate_expiry_s"].flatMap { CertificateExpiry(json: $0) }
         if json["outages"] != nil { outages = try json.rows("outages") { json throws(FileFailure) in try Outage(json: json) } }
+        if json["partial_faults"] != nil { partialFaults = try json.array("partial_faults").compactMap { PartialFault(json: $0) } }
         if json["content"] != nil { content = try json.rows("content") { json throws(FileFailure) in try ContentHealth(json: json) } }
     }
 }

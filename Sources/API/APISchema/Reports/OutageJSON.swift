@@ -22,3 +22,22 @@ extension Outage: JSONEncodable {
             nodes: try json.strings("nodes"))
     }
 }
+
+extension PartialFault: JSONEncodable {
+    package func write(to writer: inout JSONWriter) {
+        writer.object {
+            $0.field("kind", kind.rawValue)
+            $0.field("node", node)
+            $0.field("peer", peer)
+            $0.field("relay", relay)
+            $0.field("condition", condition)
+            $0.field("advice", advice)
+        }
+    }
+
+    /// Nil for a kind that only a newer version knows.
+    package init?(json: JSON) {
+        guard let kind = json["kind"]?.text.flatMap(Kind.init), let node = json["node"]?.text else { return nil }
+        self.init(kind: kind, node: node, peer: json["peer"]?.text, relay: json["relay"]?.text)
+    }
+}

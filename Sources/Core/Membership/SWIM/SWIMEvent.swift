@@ -19,7 +19,8 @@ package enum SWIMEvent: Hashable, Sendable {
     case doubt(NodeID)
     /// This node's own facts changed; their version is set here. The caller has asked `MemberRecord.problem` of
     /// a record with them (so for endpoints): facts that cannot travel are a programming error.
-    indirect case updateFacts(MemberFacts)
+    /// Urgent facts are not held back for `factsPeriod`.
+    indirect case updateFacts(MemberFacts, isUrgent: Bool = false)
     /// This node's own endpoints changed.
     case updateEndpoints([NamedEndpoint])
     /// Say goodbye; `leaveFinished` follows within `leaveTimeout`.

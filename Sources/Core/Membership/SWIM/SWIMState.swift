@@ -174,7 +174,9 @@ package struct SWIMState: Sendable {
             for endpoint in endpoints.prefix(Self.syncsMax) { startSync(endpoint, node: nil, now, &effects) }
         case .doubt(let id):
             if let index = index(of: id), peers.statuses[index].isPresent { startProbe(index, now, &effects) }
-        case .updateFacts(let facts): publishFacts(facts, now, &effects)
+        case .updateFacts(let facts, let isUrgent):
+            if isUrgent { factsAt = nil }
+            publishFacts(facts, now, &effects)
         case .updateEndpoints(let endpoints): moveEndpoints(endpoints, now, &effects)
         case .leave: leave(now, &effects)
         }

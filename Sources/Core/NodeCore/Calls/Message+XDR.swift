@@ -14,6 +14,7 @@ extension Message {
     static let sharingVersion: UInt32 = 4
     /// The first version with calls that expire.
     package static let expiryVersion: UInt32 = 6
+    static let relayVersion: UInt32 = 7
 
     /// The first version of the wire that has it: older programs can not read it.
     package var firstVersion: UInt32 {
@@ -22,6 +23,7 @@ extension Message {
             .tellingAnswer(_, .compound(let results), _) where results.contains(where: \.tellsBirth):
             Self.birthVersion
         case .expiringCall, .answer(_, .expired): Self.expiryVersion
+        case .relayed: Self.relayVersion
         case .raft, .call, .answer: 2
         case .tellingCall, .tellingAnswer: Self.tellingVersion
         }
@@ -57,11 +59,20 @@ extension Message: XDRCodable {
             writer.write(call)
             writer.write(expiry)
             writer.write(isTimed)
+        case .relayed(let relayed):
+            writer.write(UInt32(7))
+            writer.write(relayed)
         }
     }
 
     package init(from reader: inout XDRReader) throws(XDRError) {
-        switch try reader.uint32() {
+        let kind = try reader.uint32()
+        self = kind == 7 ? .relayed(try reader.value()) : try Message(direct: kind, from: &reader)
+    }
+
+    /// Decodes any kind but a relayed message, so that those cannot nest.
+    init(direct kind: UInt32, from reader: inout XDRReader) throws(XDRError) {
+        switch kind {
         case 1: self = .raft(try reader.value())
         case 2: self = .call(CallID(try reader.uint64()), try reader.value())
         case 3: self = .answer(CallID(try reader.uint64()), try reader.value())

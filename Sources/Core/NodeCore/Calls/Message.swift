@@ -18,6 +18,8 @@ package enum Message: Sendable {
     indirect case tellingAnswer(CallID, Answer, [TimePart])
     /// A change that the receiver must not propose once its wall clock has reached `expiry`, because the caller has given up by then.
     indirect case expiringCall(CallID, Call, expiry: WallTime, isTimed: Bool)
+    indirect case relayed(RelayedMessage)
+
 }
 
 /// Unique within the caller's run.

@@ -20,6 +20,8 @@ struct ChunkPusher {
     var pins = SessionPins()
     /// The volumes whose pushes this node refuses, because they exclude its region.
     var refused = OrderedTable<GroupID, Bool>()
+    /// The peers behind a cut link. They fetch their copies through other nodes.
+    var cutOff: [NodeID] = []
 
     init(node: NodeID, region: RegionID) {
         localNode = node
@@ -105,6 +107,8 @@ struct ChunkPusher {
 
     private mutating func push(_ push: ChunkPush, now: Instant, _ requests: inout RequestScheduler, into effects: inout [Effect]) {
         guard placements.contains(push.placement) else { return }
+        var push = push
+        if cutOff.contains(push.node) { push.isRelay = true }
         if !outboxes.contains(push.node) { outboxes[push.node] = PushOutbox() }
         guard outboxes.update(push.node, { $0.waiting.push(push) }) == true else {
             retries.append((now + .seconds(1), push))

@@ -55,6 +55,21 @@ extension ContentMover {
         }
         // Concurrent reads that exceed the caches evict each other's chunks. A surplus copy stays until it is collected.
         let mayCache = !isBackground && attempt < 3 || progress.background.isGateway
+        do throws(Interrupt) {
+            try fetch(chunks, of: group, place, mayCache: mayCache, isBackground: isBackground, &node, &progress)
+        } catch {
+            guard case .failure(let failure) = error, failure.code == .unavailable,
+                try awaitRelay(chunks, of: group, Step(.fetch, number, in: .detour, attempt: 2 * attempt), &node, &progress)
+            else { throw error }
+            let again = Step(.fetch, number, in: .detour, attempt: 2 * attempt + 1)
+            try fetch(chunks, of: group, again, mayCache: mayCache, isBackground: isBackground, &node, &progress)
+        }
+    }
+
+    private mutating func fetch(
+        _ chunks: [ChunkReference], of group: GroupID, _ place: Step, mayCache: Bool, isBackground: Bool, _ node: inout NodeServices,
+        _ progress: inout RequestProgress
+    ) throws(Interrupt) {
         _ = try node.step(place, &progress) { node, token in
             let wants = self.wants(chunks, of: group, mayCache: mayCache, isBackground: isBackground, node)
             // The calling request is running, so a fetch that ends immediately is resolved after this run.
@@ -74,7 +89,7 @@ extension ContentMover {
     }
 
     /// The sources of each chunk, without duplicates: its targets, nearest first; then the file system's other replicas, which may have
-    /// kept what they read; then the remaining nodes.
+    /// kept what they read; then the remaining nodes. Nodes behind a cut link are left out.
     private func wants(_ chunks: [ChunkReference], of group: GroupID, mayCache: Bool, isBackground: Bool, _ node: NodeServices)
         -> [FetchWant]
     {
@@ -113,6 +128,7 @@ extension ContentMover {
                 sources.insert(contentsOf: near, at: sources.firstIndex { $0.isWideArea || !table.isAlive($0.node) } ?? sources.count)
             }
             sources += others.filter { other in !sources.contains { $0.node == other.node } }
+            sources.removeAll { node.routes.relayed.contains($0.node) }
             var want = FetchWant(chunk: chunk, sources: sources)
             guard placement.isSpread else { return want }
             if mayCache, !placement.isTarget(node.settings.id, of: chunk.id) { want.cachedFor = group }
@@ -149,7 +165,8 @@ extension ContentMover {
 
     /// Whether all nodes are up, and each source has replied that it lacks the chunk.
     private func isFinal(_ failure: FetchFailure, _ node: NodeServices) -> Bool {
-        guard failure.cause == .noSource || failure.cause == .exhausted, failure.tried.allSatisfy(\.lacksCopy)
+        guard failure.cause == .noSource || failure.cause == .exhausted, failure.tried.allSatisfy(\.lacksCopy),
+            node.routes.relayed.isEmpty
         else { return false }
         let table = node.regionTable()
         return table.regions.allSatisfy { region in table.nodes(in: region).allSatisfy { table.isAlive($0.id) } }

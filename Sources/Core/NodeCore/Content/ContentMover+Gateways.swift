@@ -26,7 +26,7 @@ extension ContentMover {
         let (region, own) = (node.settings.region, node.settings.id)
         let shares = chunks.byNode { placement.gateway(of: $0, in: region).map { [$0] } ?? [] }
         var (isWaiting, bytes) = (false, UInt64(0))
-        for (peer, share) in shares where peer != own && node.swim.member(peer)?.status == .alive {
+        for (peer, share) in shares where peer != own && node.isResponsive(peer) {
             node.requests.startTimer(timeout, until: node.now + .seconds(isLikelyRemote ? 10 : 1), &progress)
             let wanted = Array(share.prefix(ContentRequest.chunkLimit))
             switch ask(peer, isBackground ? .prefetch : .read, wanted, of: group, round: number, &node, &progress) {
@@ -38,6 +38,23 @@ extension ContentMover {
         if isWaiting, !progress.hasEnded(timeout) { throw .waiting }
         progress.cost.wideAreaBytes += bytes
         if bytes > 0 { progress.cost.wideAreaRoundTrips += 1 }
+    }
+
+    /// Has a relay fetch chunks that may be only behind a cut link, so that the caller can fetch them from it. Returns false if there is
+    /// no relay to ask.
+    func awaitRelay(
+        _ chunks: [ChunkReference], of group: GroupID, _ step: Step, _ node: inout NodeServices, _ progress: inout RequestProgress
+    )
+        throws(Interrupt) -> Bool
+    {
+        if !progress.hasBegun(step) {
+            let relays = node.routes.relayed.compactMap { node.relay(to: $0, for: group) }
+            guard let relay = relays.first(where: node.isResponsive), !progress.background.isGateway else { return false }
+            let wanted = Array(chunks.prefix(ContentRequest.chunkLimit))
+            node.call(group, .content(.chunks(.read, wanted)), fixed: relay, token: node.requests.begin(step, &progress))
+        }
+        guard progress.hasEnded(step) else { throw .waiting }
+        return true
     }
 
     /// An ordinary read does not reach the gateway if this node has a surplus copy, which garbage collection will free.
@@ -77,7 +94,7 @@ extension ContentMover {
     ) throws(Interrupt) -> Set<ChunkID> {
         var (isWaiting, lacking) = (false, Set<ChunkID>())
         for (peer, chunks) in shares {
-            let isAlive = peer == node.settings.id || node.swim.member(peer)?.status == .alive
+            let isAlive = peer == node.settings.id || node.isResponsive(peer)
             switch isAlive ? ask(peer, purpose, chunks, of: group, round: round, &node, &progress) : .missing(chunks.map(\.id)) {
             case nil: isWaiting = true
             case .done?: break

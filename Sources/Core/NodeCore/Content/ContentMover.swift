@@ -60,12 +60,14 @@ struct ContentMover {
         }
     }
 
+    mutating func followRoutes(_ node: NodeServices) { pusher.cutOff = node.routes.relayed }
+
     /// Fails the pushes that have timed out, and resends those whose retry is due.
     mutating func retryPushes(_ node: inout NodeServices) {
         pusher.failOverdue(now: node.now, &node.requests, into: &node.effects)
         // A push to a node that hangs fails only at its timeout; gossip notices sooner.
-        let isStalled = pusher.pushes.contains { node.swim.member($0.value.node)?.status != .alive }
-        for (token, flight) in pusher.pushes where isStalled && node.swim.member(flight.node)?.status != .alive {
+        let isStalled = pusher.pushes.contains { !node.isResponsive($0.value.node) }
+        for (token, flight) in pusher.pushes where isStalled && !node.isResponsive(flight.node) {
             // The other copies of its region wait for this one.
             if flight.parts.contains(where: \.hasFollowers) {
                 pusher.pushed(token, ok: false, now: node.now, &node.requests, into: &node.effects)

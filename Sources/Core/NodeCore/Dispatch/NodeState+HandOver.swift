@@ -28,11 +28,11 @@ extension NodeState {
         }
     }
 
-    private func heir(of id: GroupID, _ status: RaftStatus) -> NodeID? {
+    func heir(of id: GroupID, _ status: RaftStatus) -> NodeID? {
         let home = id == .catalog ? node.catalog.catalogPlan?.home : node.catalog.filesystem(of: id)?.leaderRegion
         let ready = status.peers.filter { peer in
             status.configuration.voters.contains(peer.id) && peer.isReachable && peer.state == .replicate
-                && node.swim.member(peer.id)?.status == .alive
+                && node.isResponsive(peer.id)
         }
         return ready.max { rank($0, home) < rank($1, home) }?.id
     }

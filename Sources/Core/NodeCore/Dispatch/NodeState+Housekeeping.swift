@@ -25,6 +25,7 @@ extension NodeState {
         if seconds % 5 == 0 || node.clock.startedAt + .seconds(30) > node.now { shareRoundTrips() }
         if node.settings.mutant != .commitNotSaved { saveCommits() }
         checkMembership()
+        superviseFaults()
         admission.bindDirectory(&node)
         rebalancer.followWriters(&node)
         rebalancer.planMoves(&node)

@@ -1,5 +1,7 @@
 import Consensus
+import FileServer
 import Membership
+import Placement
 import Primitives
 
 // Gossip, connections and messages from peers. Gossip is advisory: Raft uses it for reachability, and the planner for distances.
@@ -34,7 +36,11 @@ extension NodeState {
             case .sync(let id, let endpoint, let peer, let payload): node.emit(.sync(id, with: endpoint, node: peer, payload))
             case .syncReply(let token, let payload): node.emit(.answerSync(token, payload))
             case .memberChanged(let record, let previous, _): memberChanged(record, previous)
-            case .factsChanged, .memberForgotten: break
+            case .factsChanged(let record):
+                // A node that restarts before it is suspected may have another address.
+                node.emit(.peer(record))
+                noteDisk(of: record.id)
+            case .memberForgotten: break
             case .regionUnreachable(let region, _): node.emit(.publish(.region(region, reachable: false)))
             case .regionReachable(let region): node.emit(.publish(.region(region, reachable: true)))
             case .identityConflict(let peer, let a, let b):
@@ -49,6 +55,7 @@ extension NodeState {
     private mutating func memberChanged(_ record: MemberRecord, _ previous: MemberStatus?) {
         node.emit(.publish(.member(record.id, status: record.status.description)))
         node.emit(.peer(record))
+        noteDisk(of: record.id)
         switch record.status {
         case .alive: if previous == .dead || previous == .left { driveRaft(.reachable(record.id)) }
         case .dead, .left:
@@ -65,6 +72,19 @@ extension NodeState {
     }
 
     mutating func peerConnected(_ peer: NodeID) {
+        node.routes.forget(peer)
+        mover.followRoutes(node)
+        peerReachable(peer)
+    }
+
+    /// The host reports every failed attempt to connect, also while a relay serves.
+    mutating func peerLost(_ peer: NodeID) {
+        if !node.routes.relayed.contains(peer) { peerUnreachable(peer) }
+        if node.routes.disconnect(peer) { node.probeRelays(to: peer) }
+        mover.driveFetches(.nodeLost(peer), &node)
+    }
+
+    mutating func peerReachable(_ peer: NodeID) {
         driveRaft(.reachable(peer))
         rebalancer.hastenFills(now: node.now)
         node.resendCalls(to: peer)
@@ -72,7 +92,7 @@ extension NodeState {
     }
 
     /// Calls to a lost peer are redirected at once, or resent when it reconnects.
-    mutating func peerLost(_ peer: NodeID) {
+    mutating func peerUnreachable(_ peer: NodeID) {
         driveRaft(.unreachable(peer))
         driveSWIM(.doubt(peer))
         node.failTransfers(to: peer)
@@ -92,10 +112,14 @@ extension NodeState {
             let (left, overflow) = expiry.nanoseconds.subtractingReportingOverflow(node.wallTime.nanoseconds)
             let deadline = node.now + min(.nanoseconds(overflow ? 0 : max(left, 0)), .seconds(86_400))
             dispatch(id, call, from: from, attachment, isTimed: isTimed, deadline: deadline)
+        case .relayed(let relayed): receive(relayed, from: from, attachment: attachment)
         }
     }
 
     private mutating func dispatch(_ id: CallID, _ call: Call, from: NodeID, _ attachment: Payload?, isTimed: Bool, deadline: Instant?) {
+        if node.routes.disconnected.contains(from), let group = self.group(of: call) {
+            node.routes.noteCall(ServedCall(node: from, call: id), of: group)
+        }
         switch call {
         case .renew(let leases):
             fileLeader.renewSessions(leases, of: from, node)
@@ -105,15 +129,25 @@ extension NodeState {
         }
     }
 
+    /// Nil if nobody waits for the answer.
+    private func group(of call: Call) -> GroupID? {
+        switch call {
+        case .propose(let group, _), .awaitApplied(let group, _), .leader(let group), .bring(let group, _), .content(let group, _): group
+        case .compound(let compound, _): node.group(of: compound.filesystem)
+        case .clone(let order): node.group(of: order.source)
+        case .renew, .progress: nil
+        }
+    }
+
     /// Facts replace those that still wait to be sent, so each update carries the labels.
-    mutating func publish(_ facts: MemberFacts) {
+    mutating func publish(_ facts: MemberFacts, isUrgent: Bool = false) {
         var facts = facts
-        let labels = maintenance.gossipLabels(node) + surveyor.gossipLabels
-        if !labels.isEmpty, var record = node.swim.member(node.settings.id) {
+        let labels = maintenance.gossipLabels(node) + surveyor.gossipLabels + (node.isDiskStalled ? [Self.stalledLabel] : [])
+        if var record = node.swim.member(node.settings.id) {
             record.facts = facts
             record.facts.labels = labels
             if record.problem == nil { facts = record.facts }
         }
-        driveSWIM(.updateFacts(facts))
+        driveSWIM(.updateFacts(facts, isUrgent: isUrgent))
     }
 }

@@ -173,21 +173,33 @@ extension NodeState {
         return RaftConfiguration(voters: record.foundingPlan.voters.map(\.node), learners: record.foundingPlan.learners.map(\.node))
     }
 
-    /// Prefers as leaders the planned voters in the region that writes most, or else in the home region.
     mutating func followPlan(_ record: FilesystemRecord) {
-        let isCurrent = node.groups.with(record.group) {
-            $0.preference?.revision == record.planRevision && $0.preference?.region == record.leaderRegion
+        preferLeaders(record)
+        guard node.groups.update(record.group, { exchange(&$0.planRevision, with: record.planRevision) }) != record.planRevision else {
+            return
         }
-        guard isCurrent == false else { return }
-        _ = node.groups.update(record.group) { $0.preference = (record.planRevision, record.leaderRegion) }
         // A commit may wait for a replica that will never get it.
         node.fail(.notEverywhere(record.id)) { call in
             guard case .awaitApplied = call.body, let peer = call.fixed else { return false }
             return call.group == record.group && !record.plan.contains(peer)
         }
-        func voters(in region: RegionID) -> [NodeID] { record.plan.voters.filter { $0.region == region }.map(\.node) }
+    }
+
+    /// Prefers as leaders the planned voters in the region that writes most, or else in the home region, unless their disks are stalled.
+    mutating func preferLeaders(_ record: FilesystemRecord) {
+        func voters(in region: RegionID) -> [NodeID] {
+            record.plan.voters.filter { $0.region == region && !node.stalledNodes.contains($0.node) }.map(\.node)
+        }
         let wanted = voters(in: record.leaderRegion)
-        let preferred = wanted.isEmpty ? voters(in: record.region) : wanted
+        var preferred = wanted.isEmpty ? voters(in: record.region) : wanted
+        // A move leaves the leadership with the old nodes. Choosing a voter by the group's number spreads it.
+        if record.kind == .nfs, record.planRevision > 1, record.isSettled, preferred.count == record.plan.voters.count, !preferred.isEmpty {
+            preferred = [preferred[Int(record.group.rawValue % UInt64(preferred.count))]]
+        }
+
+        guard let known = node.groups.update(record.group, { exchange(&$0.preferredLeaders, with: preferred) }), known != preferred else {
+            return
+        }
         driveRaft(.group(record.group, .preference(preferredLeaders: preferred)))
     }
 }

@@ -38,8 +38,9 @@ struct HostedGroup {
     }
     /// Of a leader with parts of large commits: when it proposes the next tick.
     var tickAt: Instant?
-    /// The revision of the plan, and the region, by which leaders are preferred.
-    var preference: (revision: UInt64, region: RegionID)?
+    /// The plan that this replica has last followed, and the leaders that Raft was told to prefer.
+    var planRevision: UInt64 = 0
+    var preferredLeaders: [NodeID] = []
     /// Set when the replica has halted. Raft no longer hosts the group then.
     var halt: GroupHalt?
     /// At the leader: no entry after this index stages a part of an upload.

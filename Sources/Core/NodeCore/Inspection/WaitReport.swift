@@ -60,8 +60,13 @@ enum WaitReport {
 
     // MARK: The reason for the wait
 
-    /// What a request waits for: the first of its steps that have begun and not ended.
+    /// What a request waits for, and the faults that may be why.
     static func waitingFor(_ record: RequestRecord, _ node: NodeServices, _ mover: ContentMover) -> String {
+        ([firstWait(of: record, node, mover)] + node.partialFaults.prefix(3).map(\.condition)).joined(separator: "; ")
+    }
+
+    /// The first of a request's steps that have begun and not ended.
+    private static func firstWait(of record: RequestRecord, _ node: NodeServices, _ mover: ContentMover) -> String {
         if record.progress.remote.waitsForRecall { return "an NFS client to return its delegation (`atoll nfs delegations` shows which)" }
         let open = record.progress.pendingSteps
         guard let first = open.first else { return "an earlier operation of the same session" }

@@ -131,7 +131,7 @@ extension RemoteFileClient {
                 if peer == node.settings.id {
                     local.append(lease)
                 } else {
-                    node.emit(.send(to: peer, .control, .call(CallID(0), .renew([lease])), attachment: nil))
+                    node.send(.call(CallID(0), .renew([lease])), to: peer, about: nil)
                 }
             }
         }

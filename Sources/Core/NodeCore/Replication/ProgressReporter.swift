@@ -145,7 +145,7 @@ enum ProgressReporter {
         else { return }
         noteReported(told: news, &node)
         for replica in node.withRecord(of: group, { $0.plan.replicas }) ?? [] where replica.node != node.settings.id {
-            node.emit(.send(to: replica.node, .control, .call(CallID(0), .progress([news])), attachment: nil))
+            node.send(.call(CallID(0), .progress([news])), to: replica.node, about: news.group)
         }
     }
 
@@ -202,7 +202,7 @@ enum ProgressReporter {
     private static func sendProgress(_ news: [VolumeProgress], to peer: NodeID, _ node: inout NodeServices) {
         for start in stride(from: 0, to: news.count, by: Call.progressLimit) {
             let part = Array(news[start..<min(start + Call.progressLimit, news.count)])
-            node.emit(.send(to: peer, .control, .call(CallID(0), .progress(part)), attachment: nil))
+            node.send(.call(CallID(0), .progress(part)), to: peer, about: nil)
         }
     }
 

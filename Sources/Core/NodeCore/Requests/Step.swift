@@ -44,6 +44,9 @@ struct Step: Hashable, Comparable {
         case openFile
         /// One step for each node that is asked about chunks.
         case holder
+        /// Fetching through a relay, after a fetch has failed.
+        case detour
+
     }
 
     private(set) var place: Place

@@ -78,7 +78,7 @@ extension NodeServices {
             call.sentBytes += UInt64(message.xdrBytes.count) + UInt64(attachment?.length ?? 0)
         }
         calls.recordAttempt(id, call)
-        emit(.send(to: destination, attachment == nil ? .control : .bulk, message, attachment: attachment?.buffer))
+        send(message, to: destination, about: call.group, lane: attachment == nil ? .control : .bulk, attachment: attachment?.buffer)
     }
 
     /// Whether both nodes know the messages that request and carry a breakdown of time. An older version cannot decode them.
@@ -209,7 +209,7 @@ extension NodeServices {
         let roundTrip = swim.roundTrip(to: voter)?.median ?? .milliseconds(300)
         let id = calls.beginQuery(group, silent: silent, roundTrip: roundTrip, now: now)
         counters.leaderQueries += 1
-        emit(.send(to: voter, .control, .call(id, .leader(group)), attachment: nil))
+        send(.call(id, .leader(group)), to: voter, about: group)
     }
 
     /// Fails the chunk transfers to a node that is gone, so that their round continues without it.

@@ -56,7 +56,7 @@ extension NodeServices {
         return swim.members.filter { $0.status.isPresent && $0.id != settings.id }.map(\.id)
     }
 
-    /// The nodes and their liveness.
+    /// The nodes and their liveness. A peer with a stalled disk counts as down.
     private func nodeTable() -> Catalog.RegionTable {
         var table =
             knowsCluster
@@ -66,6 +66,7 @@ extension NodeServices {
                     Catalog.RegionTable.Node(id: NodeID(UInt64($0.offset) + 1), region: $0.element.region)
                 })
         for member in swim.absentMembers { table.setAlive(member, false) }
+        for member in stalledNodes where member != settings.id { table.setAlive(member, false) }
         return table
     }
 

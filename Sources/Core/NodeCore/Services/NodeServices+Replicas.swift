@@ -89,7 +89,7 @@ extension NodeServices {
     mutating func executeRaft(_ effect: MultiRaftEffect) {
         switch effect {
         case .apply, .roleChanged: postponedRaftEffects.append(effect)
-        case .send(let to, let batch): emit(.send(to: to, .control, .raft(batch), attachment: nil))
+        case .send(let to, let batch): send(batch, to: to)
         case .persist(let token, let writes): emit(.persist(token: token, writes))
         case .startTimer(let timer, let at): emit(.startTimer(.raft(timer), generation: 0, at: at))
         case .cancelTimer(let timer): emit(.cancelTimer(.raft(timer)))

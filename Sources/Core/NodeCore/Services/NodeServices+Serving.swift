@@ -110,7 +110,12 @@ extension NodeServices {
         var lane: Lane = attachment == nil ? .control : .bulk
         // The result of a large commit must not delay heartbeats.
         if case .applied(_, let result) = answer, isLarge(result: result) { lane = .bulk }
-        emit(.send(to: node, lane, message, attachment: attachment?.buffer))
+        if let group = routes.takeGroup(of: ServedCall(node: node, call: id)) {
+            send(message, to: node, about: group, lane: lane, attachment: attachment?.buffer)
+        } else {
+            // If the link was cut after the call, the caller sends it again when it learns of the relay.
+            emit(.send(to: node, lane, message, attachment: attachment?.buffer))
+        }
         if let attachment { emit(.dropBuffer(attachment.buffer)) }
     }
 

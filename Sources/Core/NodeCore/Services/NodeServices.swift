@@ -26,6 +26,10 @@ struct NodeServices {
     var swim: SWIMState
     /// The catalog's nodes, copied when they change.
     var directory = OrderedTable<NodeID, NodeRecord>()
+    var routes = PeerRoutes()
+    /// The nodes whose disks are stalled, by id; possibly this one.
+    var stalledNodes: [NodeID] = []
+    var isDiskStalled: Bool { stalledNodes.contains(settings.id) }
 
     var raft: MultiRaft
     var groups = OrderedTable<GroupID, HostedGroup>()
@@ -61,6 +65,7 @@ struct NodeServices {
 
     func checkInvariants() {
         requests.checkInvariants()
+        routes.checkInvariants()
         precondition(!calls.hasUnsent && postponedRaftEffects.isEmpty, "an event has left work undone")
         for id in groupHost.applying.keys { precondition(groups.contains(id), "an entry is being applied to \(id), which is gone") }
         for id in groups.keys(where: { $0.halt != nil }) { precondition(!raft.contains(id), "Raft runs \(id), which has halted") }

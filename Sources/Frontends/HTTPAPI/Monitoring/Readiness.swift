@@ -60,8 +60,9 @@ final class Readiness: Sendable {
     }
 
     private func check() async -> Verdict {
-        let phase = await service.status().state
-        guard phase == "ready" else { return .notReady("the node is \(phase); use another node") }
+        let status = await service.status()
+        guard status.state == "ready" else { return .notReady("the node is \(status.state); use another node") }
+        guard !status.isDiskStalled else { return .notReady("the node's disk is stalled; use another node") }
         guard let failure = await service.catchUpWithCatalog(within: Self.timeout) else { return .ready }
         // The failure's own text names nodes and regions, which a caller without a token must not learn.
         if failure.code == .overloaded { return .notReady("the node is overloaded; use another node") }

@@ -149,7 +149,7 @@ extension NodeReport {
             node: status.node, region: status.region, cluster: status.clusterName, version: status.version, state: status.state,
             process: process, uptimeSeconds: status.uptime.inMilliseconds / 1_000, dataDirectory: status.dataDirectory,
             endpoints: status.endpoints.map { Endpoint(name: $0.name, address: $0.address) }, groups: status.groups)
-        (outages, content) = (status.outages, status.content)
+        (outages, content, partialFaults) = (status.outages, status.content, status.partialFaults)
         featureLevel = UInt64(status.featureLevel.rawValue)
         supportedFeatureLevel = UInt64(status.supportedFeatureLevel.rawValue)
         certificateExpiry = status.certificateExpiry

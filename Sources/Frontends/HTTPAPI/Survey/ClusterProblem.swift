@@ -30,7 +30,8 @@ struct ClusterProblem: Sendable, JSONEncodable {
         var found = ofCatalog(survey.catalogGroup, survey.outage(of: .catalog)).map { [$0] } ?? []
         found += survey.nodes.flatMap { [ofState($0), ofDisk($0)].compactMap { $0 } }
         found += survey.nodes.flatMap(ofCertificates)
-        found += faults.compactMap(ofFault)
+        found += faults.compactMap(ofFault) + ofPartialFaults(survey)
+
         found += survey.filesystems.compactMap { ofFilesystem($0, survey.group(of: $0), survey.outage(of: $0.group)) }
         found += survey.filesystems.compactMap { record in survey.content(of: record.id).flatMap { ofContent($0, of: record) } }
         let versions = Set(survey.nodes.compactMap { $0.report?.version }).sorted()
@@ -96,6 +97,21 @@ struct ClusterProblem: Sendable, JSONEncodable {
             ClusterProblem(
                 isCritical: $0.isExpired, message: "The \($0.subject) of node \(node.record.name) \($0.event).",
                 hint: "Renew it \($0.remedy).", node: node.record.id)
+        }
+    }
+
+    /// The links of one node share a line.
+    private static func ofPartialFaults(_ survey: ClusterSurvey) -> [ClusterProblem] {
+        let all = Set(survey.status.partialFaults + survey.nodes.flatMap { $0.report?.partialFaults ?? [] })
+        return survey.nodes.flatMap { node in
+            [PartialFault.Kind.stalledDisk, .cutLink].compactMap { kind -> ClusterProblem? in
+                let faults = all.filter { $0.kind == kind && $0.node == node.record.name }.sorted { $0.condition < $1.condition }
+                guard let first = faults.first else { return nil }
+                let more = faults.count > 1 ? "; \(faults.count - 1) more of its links \(faults.count == 2 ? "is" : "are") cut" : ""
+                return ClusterProblem(
+                    isCritical: faults.contains { $0.relay == nil }, message: "Degraded: \(first.condition)\(more).",
+                    hint: first.advice.prefix(1).uppercased() + first.advice.dropFirst() + ".", node: node.record.id)
+            }
         }
     }
 

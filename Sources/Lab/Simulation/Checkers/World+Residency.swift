@@ -35,6 +35,9 @@ extension World {
         case .send(let to, _, .call(_, .propose(group, _)), _), .send(let to, _, .tellingCall(_, .propose(group, _)), _),
             .send(let to, _, .expiringCall(_, .propose(group, _), _, _), _):
             requireResidency("a proposal", on: Self.index(of: to))
+        case .send(let to, let lane, .relayed(let relayed), _):
+            guard case .message(let message) = relayed.content else { break }
+            checkResidency(of: .send(to: to, lane, message, attachment: nil), from: node)
         case .send(let to, _, .raft(let batch), _):
             for item in batch.items where item.group == group {
                 if case .append(let append) = item.message, !append.entries.isEmpty {

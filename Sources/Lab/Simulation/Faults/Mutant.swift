@@ -103,6 +103,12 @@ package enum Mutant: String, CaseIterable, Sendable {
     case snapshotFollowsLiveTree = "snapshot-follows-live-tree"
     /// The collector does not mark the chunks of file systems in the trash.
     case trashUnmarked = "trash-unmarked"
+    /// No relay is sought for a cut link.
+    case noRelays = "no-relays"
+    /// A volume's messages take any relay, whatever its region.
+    case relaysIgnoreRegions = "relays-ignore-regions"
+    /// No node notices that its disk is stalled.
+    case stallsIgnored = "stalls-ignored"
 
     /// Most alter the stand-in for disks, or were pinned with it.
     package var needsStandIn: Bool { self != .marksLost }
@@ -119,7 +125,7 @@ package enum Mutant: String, CaseIterable, Sendable {
             .volume
         case .copiesUnverified, .serveDecay, .olderVersionsUnmarked, .marksLost, .plansIgnoreRegions, .strayCopies,
             .remoteReferencesIgnored, .failedListingIgnored, .drainWithoutContent, .copiesNotRead, .lossesUnreported,
-            .snapshotFollowsLiveTree, .trashUnmarked:
+            .snapshotFollowsLiveTree, .trashUnmarked, .relaysIgnoreRegions:
             .content
         case .readWithoutConfirmation, .leaseWithoutBound, .leaseWithoutDrift, .lockShared, .sharedBesideExclusive, .unlockIgnored,
             .renameInTwo, .callsNeverExpire:
@@ -127,6 +133,7 @@ package enum Mutant: String, CaseIterable, Sendable {
         case .snapshotWithoutLastEntry, .commitAlone, .ackBeforeAppend: .convergence
         case .snapshotCutsLog, .holesInLog: .format
         case .lockRefused: .liveness
+        case .noRelays, .stallsIgnored: .expectation
         }
     }
 
@@ -145,6 +152,9 @@ package enum Mutant: String, CaseIterable, Sendable {
     /// What a node says that has the fault.
     func altered(_ message: Message) -> Message {
         switch (self, message) {
+        case (_, .relayed(var relayed)):
+            if case .message(let inner) = relayed.content { relayed.content = .message(altered(inner)) }
+            return .relayed(relayed)
         case (.proposalWithoutStamp, _): return message.withoutStamp
         case (.callsNeverExpire, .expiringCall(let id, let call, _, let isTimed)): return isTimed ? .tellingCall(id, call) : .call(id, call)
         case (.ackBeforeAppend, .raft(var batch)), (.voteForShorterLog, .raft(var batch)):
@@ -183,6 +193,9 @@ package enum Mutant: String, CaseIterable, Sendable {
         case .changesDropped: .changesDropped
         case .snapshotFollowsLiveTree: .snapshotFollowsLiveTree
         case .trashUnmarked: .trashUnmarked
+        case .noRelays: .noRelays
+        case .relaysIgnoreRegions: .relaysIgnoreRegions
+
         case .olderVersionsUnmarked: .olderVersionsUnmarked
         default: nil
         }

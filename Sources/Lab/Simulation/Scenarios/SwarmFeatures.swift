@@ -22,6 +22,8 @@ struct SwarmFeatures {
         }
         drawUndo(&scenario)
         drawUpgrade(&scenario)
+        drawLastingFaults(&scenario)
+
         scenario.faults.sort { $0.at < $1.at }
     }
 
@@ -121,6 +123,21 @@ struct SwarmFeatures {
                 scenario.add(.delete(place, nanoseconds: span), at: at)
             }
         }
+    }
+
+    /// A link is cut, or a disk stalls, for long enough that the nodes route around it. The link is between two regions or two machines.
+    private func drawLastingFaults(_ scenario: inout Scenario) {
+        var chance = generator(SeededGenerator.mix(0x72_656C_6179))
+        let regions = scenario.founderRegions
+        let (a, b) = (chance.below(regions.count), chance.below(regions.count))
+        if chance.below(3) == 0, a != b {
+            let sides = [a, b].map { node in regions[a] == regions[b] ? [node] : regions.indices.filter { regions[$0] == regions[node] } }
+            let at = scenario.anyTime(&chance) / 4
+            scenario.add(.cut(from: sides[0], to: sides[1]), at: at)
+            if chance.below(3) != 0 { scenario.add(.cut(from: sides[1], to: sides[0]), at: at) }
+        }
+        guard chance.below(8) == 0 else { return }
+        scenario.add(.stallDisk(a, nanoseconds: Int64(5 + chance.below(10)) * 1_000_000_000), at: scenario.anyTime(&chance) / 2)
     }
 
     /// The cluster begins at the level of a release, and its machines are upgraded under load.

@@ -26,6 +26,8 @@ final class Host {
     var program = Program.current
     var level = FeatureLevel.newest
     var disk = Disk()
+    var stallDetector = StallDetector()
+
     /// The operator has shut it down for good.
     var isRetired = false
     /// Names the data directory; another one after the disk was replaced.
@@ -99,6 +101,7 @@ final class Host {
 
     /// All that a process has in memory.
     func forget() {
+        stallDetector = StallDetector()
         timers = TimerTable()
         touched = [:]
         buffers = [:]

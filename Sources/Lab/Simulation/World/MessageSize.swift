@@ -15,6 +15,8 @@ extension Message {
         case .answer(_, .compound(let results)): results.reduce(80) { $0 + $1.approximateBytes }
         case .answer(_, .applied(_, let result)): Int64(80 + result.count)
         case .answer: 80
+        case .relayed(let relayed): if case .message(let message) = relayed.content { 40 + message.approximateBytes } else { 100 }
+
         case .tellingCall(let id, let call), .expiringCall(let id, let call, _, _): Message.call(id, call).approximateBytes
         case .tellingAnswer(let id, let answer, let told): Message.answer(id, answer).approximateBytes + Int64(40 * told.count)
         }

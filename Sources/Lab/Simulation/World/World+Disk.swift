@@ -15,6 +15,13 @@ extension World {
         return start - now + latency + Int64(Int128(bytes) * 1_000_000_000 / Int128(options.disk.bytesPerSecond))
     }
 
+    /// The watchdog's tick. A probe is pending if the disk stalls, or if it is so slow that a sync outlasts the next second.
+    mutating func probeDisk(_ node: Int) {
+        let isPending = hosts[node].disk.stalledUntil > now || hosts[node].disk.slowUntil > now + 1_000_000_000
+        guard mutant != .stallsIgnored, hosts[node].stallDetector.tick(isProbePending: isPending, hasLogAdvanced: false) else { return }
+        handle(.diskStalled(hosts[node].stallDetector.isStalled), on: node)
+    }
+
     // MARK: The log
 
     mutating func persist(_ token: UInt64, _ writes: [(GroupID, RaftPersist)], _ node: Int) {

@@ -82,7 +82,8 @@ extension World {
             trace.line(now, "n\(node + 1) no node gives \(chunks) chunks of \(files) files of \(name)")
             checkReportedLoss(of: id, on: node)
         case .left: after(1_000_000, .hasLeft(node: node, life: hosts[node].life))
-        case .member, .region, .groupStarted, .groupRemoved, .joined, .joinDelayed, .handedOver, .movePaused, .emptyingTrash, .spaceNeeded:
+        case .member, .region, .groupStarted, .groupRemoved, .joined, .joinDelayed, .handedOver, .movePaused, .emptyingTrash, .spaceNeeded,
+            .relay, .disk:
             break
         }
     }

@@ -123,6 +123,8 @@ extension World {
         if hosts[to].isUp, isOpenPath(from, to), speaks(from, to) {
             after(paths[pathIndex(from, to)].hello, .opened(from: from, to: to))
         } else {
+            // The transport reports each attempt that fails. Across a cut, that is how a node that has restarted learns of it.
+            if hosts[to].isUp, !isOpenPath(from, to) { complete(.peerLost(hosts[to].id), from, after: 0) }
             after(Int64(500 + chance.below(500)) * 1_000_000, .dial(from: from, to: to))
         }
     }

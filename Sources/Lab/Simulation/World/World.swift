@@ -291,7 +291,10 @@ struct World {
             return heap.push(.timer(node: node, serial: serial, key), at: hosts[node].pausedUntil)
         }
         guard let generation = hosts[node].timers.take(key, serial: serial) else { return }
-        if case .housekeeping = key { tellCivil(node) }
+        if case .housekeeping = key {
+            tellCivil(node)
+            probeDisk(node)
+        }
         handle(.timer(key, generation: generation), on: node)
     }
 

@@ -64,6 +64,10 @@ final class ChunkExchange: Sendable {
         let token: UInt64
     }
     private let state = Mutex(State())
+    /// Pushed frames that wait for the disk.
+    private let storing = Atomic<Int>(0)
+
+    var isStoring: Bool { storing.load(ordering: .relaxed) > 0 }
 
     init(store: ChunkStore, network: PeerNetwork, workers: BoundedExecutor, logger: Logger, post: @escaping @Sendable (Event) -> Void) {
         self.store = store
@@ -261,7 +265,9 @@ final class ChunkExchange: Sendable {
     /// Frames of one push may overtake each other on different flows: the push is acknowledged when
     /// as many have been stored as the last one says there are.
     private func arrived(_ token: UInt64, _ chunks: [ChunkReference], frames: UInt32, _ attachment: ByteBuffer?, from node: NodeID) {
+        storing.add(1, ordering: .relaxed)
         pushWorkers.run { [self] in
+            defer { storing.subtract(1, ordering: .relaxed) }
             let ok = !isRefused(token) && store(chunks, attachment)
             if let whole = note(Arrival(node: node, token: token), frames: frames, ok: ok) {
                 // Older versions ignore the attachment.

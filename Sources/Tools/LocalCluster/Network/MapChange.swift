@@ -5,6 +5,7 @@ import Primitives
 import Workloads
 
 /// The replacement of an existing local cluster's region map. Running nodes get the new links at once, and link faults stay in effect.
+/// With network namespaces, open connections may keep their old flow window.
 package struct MapChange: Sendable {
     private let file: ClusterFile
     private let directory: ClusterDirectory

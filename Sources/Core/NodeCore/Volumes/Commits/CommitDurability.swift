@@ -206,7 +206,7 @@ enum CommitDurability {
 
     private static func nearestReplica(_ record: FilesystemRecord, in region: RegionID, _ node: NodeServices) -> NodeID? {
         let nodes = record.plan.replicas.filter { $0.region == region }.map(\.node)
-        return nodes.first { node.swim.member($0)?.status == .alive } ?? nodes.first
+        return nodes.first(where: node.isResponsive) ?? nodes.first
     }
 
     /// Regions that are known to hold the commit and its chunks now.

@@ -1,0 +1,75 @@
+import Catalog
+import Consensus
+import FileAPI
+import Membership
+import Primitives
+
+// Sending to peers, directly or through a relay (`PeerRoutes`), and the faults that leave a node alive but of little use.
+extension NodeServices {
+    /// `group` is the one whose names or content the message may carry; nil if it has only counters. Without a relay in one of that
+    /// group's regions, the message takes the direct link, where it is lost.
+    mutating func send(_ message: Message, to peer: NodeID, about group: GroupID?, lane: Lane = .control, attachment: BufferID? = nil) {
+        guard let relay = self.relay(to: peer, for: group) else { return emit(.send(to: peer, lane, message, attachment: attachment)) }
+        send(.message(message), to: peer, through: relay, lane: lane, attachment: attachment)
+    }
+
+    mutating func send(_ batch: RaftBatch, to peer: NodeID) {
+        guard routes.relayed.contains(peer) else { return emit(.send(to: peer, .control, .raft(batch), attachment: nil)) }
+        var batches = OrderedTable<NodeID, RaftBatch>()
+        for item in batch.items {
+            guard let relay = self.relay(to: peer, for: item.group) else { continue }
+            if case .append = item.message {
+                // The host cannot split a relayed batch that exceeds a frame.
+                send(.message(.raft(RaftBatch(items: [item]))), to: peer, through: relay)
+            } else if batches.update(relay, { $0.items.append(item) }) == nil {
+                batches[relay] = RaftBatch(items: [item])
+            }
+        }
+        for (relay, rest) in batches { send(.message(.raft(rest)), to: peer, through: relay) }
+    }
+
+    mutating func send(
+        _ content: RelayedMessage.Content, to peer: NodeID, through relay: NodeID, lane: Lane = .control, attachment: BufferID? = nil
+    ) {
+        guard speaks(Message.relayVersion, with: peer), speaks(Message.relayVersion, with: relay) else { return }
+        let directory = settings.introduction?.store ?? 0
+        let relayed = RelayedMessage(origin: settings.id, directory: directory, target: peer, lane: lane, content: content)
+        emit(.send(to: relay, lane, .relayed(relayed), attachment: attachment))
+    }
+
+    /// The fastest relay in a region that may see the group's data.
+    func relay(to peer: NodeID, for group: GroupID?) -> NodeID? {
+        guard routes.relayed.contains(peer) else { return nil }
+        return routes.disconnected[peer]?.relays.lazy.map(\.node).first { relay in
+            guard !routes.disconnected.contains(relay), let region = self.region(of: relay) else { return false }
+            guard let group, group != .catalog, settings.mutant != .relaysIgnoreRegions else { return true }
+            return withRecord(of: group) { $0.policy.scope.mayHold(region) } == true
+        }
+    }
+
+    /// Sends a probe through one node of each region: its relay, or else its nodes in turn.
+    mutating func probeRelays(to peer: NodeID) {
+        guard let route = routes.disconnected[peer], swim.isPresent(peer), settings.mutant != .noRelays else { return }
+        var candidates = OrderedTable<RegionID, [NodeID]>()
+        for (id, record) in directory where id != peer && id != settings.id && !routes.disconnected.contains(id) {
+            guard record.state != .removed, swim.isPresent(id) else { continue }
+            if candidates.update(record.region, { $0.append(id) }) == nil { candidates[record.region] = [id] }
+        }
+        for (_, nodes) in candidates {
+            send(.probe, to: peer, through: route.relays.lazy.map(\.node).first(where: nodes.contains) ?? nodes[route.rounds % nodes.count])
+        }
+    }
+
+    /// Whether a peer can be expected to answer promptly.
+    func isResponsive(_ peer: NodeID) -> Bool { swim.member(peer)?.status == .alive && !stalledNodes.contains(peer) }
+
+    /// The stalled disks of the cluster, and this node's cut links.
+    var partialFaults: [PartialFault] {
+        let disks = stalledNodes.map { PartialFault(kind: .stalledDisk, node: nodeName($0)) }
+        let links = routes.disconnected.filter(\.value.isCut).map { peer, route in
+            PartialFault(
+                kind: .cutLink, node: nodeName(settings.id), peer: nodeName(peer), relay: route.relays.first.map { nodeName($0.node) })
+        }
+        return disks + links
+    }
+}
