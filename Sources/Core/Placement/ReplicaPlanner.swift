@@ -86,6 +86,22 @@ package struct ReplicaPlanner {
             purpose: purpose, home: home, voters: voters.sorted().map(replica), learners: learners(besides: voters, admitted).map(replica))
     }
 
+    /// The plans that bring a network file system one voter closer to the plan that it would get if it were created now. Each is stable:
+    /// planning again keeps it. Repeating such steps therefore ends, whatever their order.
+    package func stepsTowardBalance(from current: ReplicaPlan) -> [(plan: ReplicaPlan, from: NodeID, to: NodeID)] {
+        func planned(keeping kept: ReplicaPlan?) -> ReplicaPlan? {
+            try? ReplicaPlanner(group: group, purpose: .nfs, policy: policy, table: table, keeping: kept).plan(home: current.home)
+        }
+        guard let ideal = planned(keeping: nil) else { return [] }
+        return current.voters.filter { !ideal.isVoter($0.node) }.flatMap { old in
+            ideal.voters.filter { !current.isVoter($0.node) }.compactMap { new in
+                let voters = (current.voters.filter { $0 != old } + [new]).sorted { $0.node < $1.node }
+                let next = ReplicaPlan(purpose: .nfs, home: current.home, voters: voters, learners: [])
+                return planned(keeping: next) == next ? (next, old.node, new.node) : nil
+            }
+        }
+    }
+
     private func replica(_ node: NodeID) -> ReplicaPlan.Replica {
         guard let region = table.region(of: node) else { preconditionFailure("\(node) is not in the table") }
         return ReplicaPlan.Replica(node: node, region: region)

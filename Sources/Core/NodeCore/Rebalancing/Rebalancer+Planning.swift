@@ -4,12 +4,14 @@ import Placement
 import Primitives
 
 // Plans replicas, once a second at the catalog's leader and at a bounded rate. A group gets a new plan if its plan names a node that is
-// lost, draining or removed, or if the nodes allow a better one, as when a region has no replica or there are too few. `ReplicaPlanner`
-// keeps what it can, so nothing moves merely for balance. A group that has not settled gets a new plan only if its plan has become
-// unreachable. A healthy volume's votes move to regions that have been clearly nearer for 20 s.
+// lost, draining or removed, or if the nodes allow a better one, as when a region has no replica or there are too few. A group that has
+// not settled gets a new plan only if its plan has become unreachable. A healthy volume's votes move to regions that have been clearly
+// nearer for 20 s, and a healthy network file system's replicas spread to the new nodes of its region.
 extension Rebalancer {
     /// The groups examined in one second.
     private static let groupsPerPass = 512
+    /// No move for balance begins while this many network file systems are moving.
+    private static let concurrentMoves = 4
 
     mutating func planMoves(_ node: inout NodeServices) {
         // Entries in flight neither reset the timers of lost nodes nor delay planning: the catalog of a large cluster is never idle. The
@@ -27,7 +29,7 @@ extension Rebalancer {
             planning.distances.add(sample, now: node.now)
         }
         let outlook = MovePlanner.Outlook(
-            applied: node.groups.with(.catalog) { $0.applied } ?? 0, lost: lost, absent: node.swim.absentMembers,
+            applied: node.groups.with(.catalog) { $0.applied } ?? 0, lost: lost, absent: node.swim.absentMembers + node.stalledNodes,
             distancesSampled: planning.distances.sampled)
         guard !planning.isQuiet(outlook) else { return }
         let table = node.regionTable()
@@ -38,6 +40,8 @@ extension Rebalancer {
             if let next { change(.catalog, to: next, state.catalogPlanRevision, &left, &node) }
         }
         var looked = 0
+        var moving: Int?
+
         var place = planning.cursor
         for (id, _) in state.groupTable(after: planning.cursor) where left > 0 && looked < Self.groupsPerPass {
             looked += 1
@@ -46,7 +50,18 @@ extension Rebalancer {
             guard !record.isSettled || mayHaveMajority(record.plan, outlook, node) else { continue }
             let next = nextPlan(
                 id, record.plan, record.policy, writers: record.writers, isSettled: record.isSettled, lost: lost, table, state, node)
-            if let next = next ?? nearerPlan(record, table) { change(id, to: next, record.planRevision, &left, &node) }
+            if let next = next ?? nearerPlan(record, table) {
+                change(id, to: next, record.planRevision, &left, &node)
+            } else if moving ?? 0 < Self.concurrentMoves, let next = balancedPlan(record, table, node) {
+                // A move that waits for a node does not count: it might hold up the others for good.
+                let count =
+                    moving
+                    ?? state.filesystems.values.count {
+                        $0.kind == .nfs && $0.isStored && !$0.isSettled && $0.plan.voters.allSatisfy { table.isAlive($0.node) }
+                    }
+                if count < Self.concurrentMoves { change(id, to: next, record.planRevision, &left, &node) }
+                moving = count + 1
+            }
         }
         let isWhole = looked < Self.groupsPerPass && left > 0
         planning.endPass(stoppedAt: isWhole ? nil : place, hasMoved: left < node.settings.movesPerSecond, outlook)
@@ -70,6 +85,17 @@ extension Rebalancer {
             next.replicas.map(\.node).sorted() == plan.replicas.map(\.node).sorted(), samples.allSatisfy({ planned($0) == next })
         else { return nil }
         return next
+    }
+
+    /// A network file system's plan with one replica on a node that should have it. Nil unless all nodes of its region are up, and its
+    /// content is in place. A replica does not move to a disk with less than half the free space of its own.
+    private func balancedPlan(_ record: FilesystemRecord, _ table: Catalog.RegionTable, _ node: NodeServices) -> ReplicaPlan? {
+        guard record.kind == .nfs, record.isActive, record.isSettled, record.settledNodes == node.catalog.nodesRevision,
+            !node.isDiskStalled, table.nodes(in: record.plan.home).allSatisfy(\.isAlive)
+        else { return nil }
+        func freeBytes(_ peer: NodeID) -> UInt64 { node.swim.member(peer)?.facts.freeBytes ?? 0 }
+        let planner = ReplicaPlanner(group: record.group, purpose: .nfs, policy: record.policy, table: table)
+        return planner.stepsTowardBalance(from: record.plan).first { freeBytes($0.to) >= freeBytes($0.from) / 2 }?.plan
     }
 
     /// A group without a majority cannot move. Its plan must then keep naming its voters, which is how other nodes know that it is
