@@ -108,7 +108,7 @@ package enum EndpointChoice {
         } catch {
             return .failed(error)
         }
-        return (try? await client.probe("/readyz", until: end).status) == .ok ? .ready : .notReady
+        return await client.isReady(by: end) ? .ready : .notReady
     }
 
     private static func summary(_ failures: [(address: String, failure: FileFailure)]) -> FileFailure {
@@ -125,6 +125,9 @@ package enum EndpointChoice {
 }
 
 extension APIClient {
+    /// Whether `/readyz` answers 200 by `end`.
+    package func isReady(by end: ContinuousClock.Instant) async -> Bool { (try? await probe("/readyz", until: end).status) == .ok }
+
     /// One GET that returns any status. It ends at `end` even if the body stalls.
     fileprivate func probe(_ path: String, token: String? = nil, until end: ContinuousClock.Instant) async throws(FileFailure) -> (
         status: HTTPResponseStatus, body: ByteBuffer

@@ -338,6 +338,8 @@ final class InProcessCluster: @unchecked Sendable {
             try await perform(.sessionStatus, session: session, payload: nil, within: within).outcome.value
         }
 
+        func isReady(within: Duration) async -> Bool { cluster.paused { $0.hosts[index].isUp && $0.hosts[index].state.knowsCatalog } }
+
         func breakOff() { cluster.lock.withLock { cluster.failCalls(to: index, of: token) } }
     }
 }

@@ -35,6 +35,24 @@ import Testing
         return cluster.state().history.versions.map(\.id.rawValue)
     }
 
+    /// The node still answers its clients, so only its readiness shows that a neighbour would do better.
+    @Test func aWaitingMountLeavesANodeThatHasLostItsPeers() async throws {
+        try await run { cluster, mount in
+            try await mount.put(large, as: "file")
+            cluster.paused {
+                $0.run(for: .seconds(2))
+                $0.cut = { $0 == 0 || $1 == 0 }
+                for peer in 1...3 { $0.post(.peerLost($0.hosts[peer].id), to: 0, after: .zero) }
+                $0.run(for: .seconds(10))
+            }
+            let watch = Task { await mount.endpoint.watchWaitingCalls() }
+            defer { watch.cancel() }
+            let receipt = try await mount.commit()
+            #expect(mount.endpoint.link.nodeID == NodeID(2) && receipt.version == VersionID(1))
+            #expect(cluster.content(of: "file", in: cluster.state(atLeast: VersionID(1)).tree) == large)
+        }
+    }
+
     /// The node executes one step of a write and its commit, and dies before it replies.
     @Test(arguments: ["make", "write", "flush", "close", "rename", "commit", "resume"])
     func aLostReplyTakesEffectOnce(step: String) async throws {

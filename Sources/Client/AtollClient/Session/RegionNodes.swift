@@ -131,5 +131,7 @@ extension RegionNodes.Node: SessionNode {
         }
     }
 
+    package func isReady(within limit: Duration) async -> Bool { await probe.isReady(by: .now + limit) }
+
     package func breakOff() { client.breakOff() }
 }

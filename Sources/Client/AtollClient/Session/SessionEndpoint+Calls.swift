@@ -11,12 +11,14 @@ extension SessionEndpoint {
     func call(_ operation: FileOperation, _ payload: ByteBuffer?, _ link: Link, _ end: ContinuousClock.Instant?) async throws(FileFailure)
         -> FileReply
     {
+        let began = state.withLock { $0.waits.begin() }
+        defer { state.withLock { $0.waits.end(began) } }
         do throws(FileFailure) {
             let answer = try await ask(operation, payload, link, end)
             heard(link)
             return answer
         } catch {
-            if ![.unavailable, .timedOut].contains(error.code) { heard(link) }
+            if [.unavailable, .timedOut].contains(error.code) { state.withLock { $0.waits.noteFailure() } } else { heard(link) }
             throw error
         }
     }

@@ -42,6 +42,7 @@ extension SessionEndpoint {
     /// The node ends sessions that nobody uses; and whoever waits for it shall not wait for one that is gone.
     package func keepAlive() async {
         async let _ = keepCheckpoint()
+        async let _ = watchWaitingCalls()
         var silentSince: ContinuousClock.Instant?
         var beats = 0
         while !Task.isCancelled {
@@ -73,8 +74,9 @@ extension SessionEndpoint {
         }
     }
 
-    /// The session of `link` is no more: calls of it are ended, and a new one is sought, once.
-    func lose(_ link: Link) {
+    /// The session of `link` is no more: calls of it are ended, and a new one is sought, once. With `neighbour`, the node may still
+    /// answer, but cannot serve.
+    func lose(_ link: Link, for neighbour: (any SessionNode)? = nil) {
         let calls = state.withLock { state -> [@Sendable () -> Void]? in
             guard state.link.generation == link.generation, !state.isRecovering, state.end == nil else { return nil }
             state.isRecovering = true
@@ -83,15 +85,21 @@ extension SessionEndpoint {
         guard let calls else { return }
         link.node.breakOff()
         for end in calls { end() }
-        Task { await recover(link) }
+        Task { await recover(link, preferring: neighbour) }
     }
 
-    private func recover(_ lost: Link) async {
+    private func recover(_ lost: Link, preferring neighbour: (any SessionNode)?) async {
         if !state.withLock({ $0.isChangingToken }) { delegate.log("the node at \(lost.node.address) no longer serves this mount") }
         var pause = Duration.milliseconds(50)
+        var neighbour = neighbour
         while state.withLock({ $0.end == nil }) {
-            let others = nodes.candidates.filter { $0.address != lost.node.address }
-            let present = await isAlive(lost, within: others.isEmpty ? .seconds(4) : .seconds(1))
+            var others = nodes.candidates.filter { $0.address != lost.node.address }
+            var present = Liveness.isSilent
+            if let first = neighbour.take() {
+                others = [first] + others.filter { $0.address != first.address }
+            } else {
+                present = await isAlive(lost, within: others.isEmpty ? .seconds(4) : .seconds(1))
+            }
             // A node that is back may yet apply the requests that were broken off, so it gets a new session too if that fences them.
             if present == .serves, !state.withLock({ $0.fencesPredecessors }) {
                 state.withLock { ($0.isRecovering, $0.isChangingToken) = (false, false) }

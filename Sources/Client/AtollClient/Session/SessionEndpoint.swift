@@ -93,6 +93,8 @@ package final class SessionEndpoint: MountableSession {
         /// From a change of the token until its failover has ended.
         var isChangingToken = false
         var sent = SentChanges()
+        var waits = WaitingCalls()
+
         var volume = VolumeState()
     }
 

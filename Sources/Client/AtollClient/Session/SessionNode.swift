@@ -18,6 +18,8 @@ package protocol SessionNode: Sendable {
         -> FileReply
     /// Requests the session's status on a connection on which no operation waits.
     func status(of session: SessionID, within: Duration) async throws(FileFailure) -> FileValue
+    /// Whether the node reports, within the limit, that it can serve clients.
+    func isReady(within: Duration) async -> Bool
     /// Fails the calls of `stream` that are in flight.
     func breakOff()
 }
