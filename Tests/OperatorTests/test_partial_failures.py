@@ -1,0 +1,86 @@
+"""Clients go on while a link is cut or a disk is stalled, and the operator learns which."""
+
+import contextlib
+import os
+import subprocess
+import time
+
+
+import httpx
+import pytest
+
+from clusters import running_cluster, wait_for
+
+NEAR, MIDDLE, FAR = REGIONS = ["us-east-1", "eu-west-1", "ap-northeast-1"]
+
+
+def faults(cluster):
+    return {(fault["kind"], fault["node"], fault["peer"], fault["relay"]) for fault in cluster.json("status")["partial_faults"]}
+
+
+def test_both_kinds_are_used_across_a_cut_link(tmp_path):
+    source, copy = tmp_path / "source", tmp_path / "copy"
+    with running_cluster(tmp_path / "cluster", regions=REGIONS) as cluster:
+        for kind in ("volume", "nfs"):
+            cluster.cli(kind, "create", kind, "--region", NEAR)
+        cluster.cli("fault", "partition", NEAR, FAR)
+        for kind in ("volume", "nfs"):
+            for writer, reader in [(FAR, NEAR), (NEAR, FAR)]:
+                source.write_bytes(os.urandom(3 << 20))
+                cluster.cli(kind, "put", kind, source, f"/{writer}", "--region", writer)
+                cluster.cli(kind, "get", kind, f"/{writer}", copy, "--region", reader)
+                assert copy.read_bytes() == source.read_bytes()
+                copy.unlink()
+
+        near, middle, far = (f"{region}-1" for region in REGIONS)
+        wait_for(lambda: faults(cluster) == {("cut_link", near, far, middle), ("cut_link", far, near, middle)})
+        assert f"{far} cannot connect to {near}, and relays through {middle}" in cluster.cli("doctor", check=False).stdout
+        cluster.cli("fault", "heal")
+        wait_for(lambda: not faults(cluster))
+
+
+def run(*command):
+    subprocess.run(command, check=True, timeout=60)
+
+
+@pytest.mark.long
+@pytest.mark.skipif(os.geteuid() != 0 or not os.path.exists("/dev/loop-control"), reason="needs root and loop devices")
+def test_mounts_leave_a_node_whose_disk_is_frozen(tmp_path, monkeypatch):
+    monkeypatch.setenv("ATOLL_MOUNT_JOURNALS", str(tmp_path / "journals"))
+    name, kinds, content = f"{NEAR}-1", ("volume", "nfs"), os.urandom(100_000)
+    disk = tmp_path / "cluster/nodes" / name / "data"
+    with running_cluster(tmp_path / "cluster", regions=[NEAR]) as cluster, contextlib.ExitStack() as undo:
+        cluster.cli("down")
+        run("mkfs.ext4", "-q", "-d", disk, tmp_path / "image", "3G")
+        run("mount", "-o", "loop,noinit_itable", tmp_path / "image", disk)
+        undo.callback(run, "umount", "--lazy", disk)
+        disk.chmod(0o700)
+        cluster.cli("up", "--detach")
+        for kind in kinds:
+            (tmp_path / kind).mkdir()
+            cluster.cli(kind, "create", kind)
+            cluster.cli("mount", f"{kind}/{kind}", tmp_path / kind)
+            undo.callback(cluster.cli, "unmount", tmp_path / kind)
+        cluster.cli("up", "--detach", "--nodes-per-region", 3)
+        stalled = cluster.json("status")["nodes"][0]
+        wait_for(lambda: all(len(group["voters"]) == 3 for group in cluster.json("status")["nodes"][0]["groups"]))
+        # A mount asks for the nodes of its region every 15 s.
+        time.sleep(20)
+
+        def readiness():
+            return httpx.get(f"http://{stalled['endpoints']['http']}/readyz", trust_env=False).status_code
+
+        (tmp_path / "source").write_bytes(content)
+        run("fsfreeze", "--freeze", disk)
+        try:
+            for kind in kinds:
+                run("dd", f"if={tmp_path / 'source'}", f"of={tmp_path / kind / 'file'}", "bs=1M", "conv=fsync", "status=none")
+                run("sync", tmp_path / kind)
+            assert readiness() == 503
+            assert faults(cluster) == {("stalled_disk", name, None, None)}
+        finally:
+            run("fsfreeze", "--unfreeze", disk)
+        wait_for(lambda: readiness() == 200 and not faults(cluster))
+        for kind in kinds:
+            cluster.cli(kind, "get", kind, "/file", tmp_path / f"{kind}.copy")
+            assert (tmp_path / f"{kind}.copy").read_bytes() == content
