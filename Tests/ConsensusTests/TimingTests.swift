@@ -37,6 +37,18 @@ import Testing
         (1...world.options.nodes).first { world.nodes[$0].raft?.status(GroupID(1))?.role == .leader }
     }
 
+    /// A firewall closes the leader's port. It steps down, and goes on asking for pre-votes whose answers it never gets.
+    @Test(arguments: 1...8 as ClosedRange<UInt64>) func aDeafCandidateDoesNotHoldUpTheElection(seed: UInt64) throws {
+        var world = world(seed, nodes: 3, jitter: 5_000)
+        measure(&world)
+        for node in 1...3 { world.send(.preference(preferredLeaders: [World.id(1)]), to: node, group: GroupID(1)) }
+        world.run(until: 10_000_000)
+        try #require(leader(world) == 1)
+        for node in 2...3 { world.setCut(node, 1, true) }
+        world.run(until: 14_000_000)
+        #expect(leader(world).map { $0 != 1 } == true && world.checker.violations.isEmpty)
+    }
+
     /// While entries are written all the time a preferred voter that is far away never has the last of them. It gets the
     /// leadership all the same.
     @Test(arguments: [1, 2, 3]) func aFarVoterIsHandedToUnderLoad(seed: UInt64) throws {

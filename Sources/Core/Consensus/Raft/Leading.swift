@@ -44,7 +44,7 @@ extension RaftState {
         leader = id
         votes = []
         isQuiesced = false
-        lostCampaigns = 0
+        (lostCampaigns, deferrals) = (0, 0)
         electionDeadline = nil
         follow.begin(commit: commitIndex)
         lead = Leading()

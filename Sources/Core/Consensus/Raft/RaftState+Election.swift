@@ -83,7 +83,7 @@ extension RaftState {
         if self.leader != leader { follow.begin(commit: commitIndex) }
         role = .follower
         self.leader = leader
-        if leader != nil { lostCampaigns = 0 }
+        if leader != nil { (lostCampaigns, deferrals) = (0, 0) }
         isQuiesced = false
         votes = []
         armElection(after: timing.electionTimeout)
@@ -119,14 +119,13 @@ extension RaftState {
         // A refusal carries the voter's own term, which a candidate from the past adopts.
         let reply = RaftMessage.VoteReply(term: granted ? request.term : term, isPre: true, granted: granted)
         if granted { effects.append(.send(to: from, .voteReply(reply))) } else { hold(.voteReply(reply), to: from) }
-        guard granted, role != .leader else { return }
-        // Let the other one try first, unless this node has the better claim.
-        if role == .follower {
-            if mayCampaign { armRetry() }
-        } else if role == .preCandidate, yields(to: request, from: from) {
-            becomeFollower(term: term, leader: nil, into: &effects)
-            armRetry()
+        // Let the other one try first, unless this node has the better claim. One that is deaf, or whose disk stalls, would ask for ever.
+        guard granted, deferrals < 3, role == .follower ? mayCampaign : role == .preCandidate && yields(to: request, from: from) else {
+            return
         }
+        deferrals += 1
+        if role == .preCandidate { becomeFollower(term: term, leader: nil, into: &effects) }
+        armRetry()
     }
 
     /// Of two pre-candidates that would both be granted, the one with the longer log goes on, then

@@ -97,6 +97,9 @@ package struct RaftState: Sendable {
     var electionDeadline: Instant?
     /// Campaigns with votes since a leader was last known.
     var lostCampaigns = 0
+    /// Pre-votes that have delayed this node's own campaign since a leader was last known.
+    var deferrals = 0
+
     var heartbeatDeadline: Instant?
     var armedElection: Instant?
     var armedHeartbeat: Instant?
