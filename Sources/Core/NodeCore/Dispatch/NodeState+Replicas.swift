@@ -187,9 +187,10 @@ extension NodeState {
 
     /// Prefers as leaders the planned voters in the region that writes most, or else in the home region, unless their disks are stalled.
     mutating func preferLeaders(_ record: FilesystemRecord) {
-        func voters(in region: RegionID) -> [NodeID] {
-            record.plan.voters.filter { $0.region == region && !node.stalledNodes.contains($0.node) }.map(\.node)
-        }
+        let working = record.plan.voters.filter { !node.stalledNodes.contains($0.node) }
+        // Without a majority of working disks no election ends, so the leader should stay.
+        let candidates = working.count >= record.plan.majority ? working : []
+        func voters(in region: RegionID) -> [NodeID] { candidates.filter { $0.region == region }.map(\.node) }
         let wanted = voters(in: record.leaderRegion)
         var preferred = wanted.isEmpty ? voters(in: record.region) : wanted
         // A move leaves the leadership with the old nodes. Choosing a voter by the group's number spreads it.
