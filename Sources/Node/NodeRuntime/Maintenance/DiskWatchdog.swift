@@ -38,6 +38,9 @@ final class DiskWatchdog: Sendable {
             timer.activate()
             state.timer = timer
         }
+        // This creates the file now. A process that is killed during a stall could not unlink it.
+        probes.async { [self] in probe() }
+
     }
 
     func stop() {
