@@ -148,6 +148,7 @@ extension TestCluster {
         let cluster = try start(["a": 3])
         let shares = try (0..<12).map { try cluster.create(.nfs, "s\($0)", region: "a", on: 0) }
         for share in shares { try cluster.put(content, as: "f", try cluster.open(share, on: 0), on: 0) }
+        try #require(cluster.run(for: .seconds(30)) { cluster.isSettled })
         for _ in 0..<3 { _ = cluster.join("a") }
         func records() -> [FilesystemRecord] { shares.compactMap { cluster.catalog.filesystems[$0] } }
         for _ in 0..<120 {

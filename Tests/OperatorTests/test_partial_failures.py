@@ -5,7 +5,6 @@ import os
 import subprocess
 import time
 
-
 import httpx
 import pytest
 

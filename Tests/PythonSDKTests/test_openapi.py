@@ -279,6 +279,8 @@ def tour_outage(api, third, contract):
     wait_for(lambda: any("content" in row for row in api("GET", "/usage").json()["filesystems"]))
     api("POST", f"/nodes/{THIRD}-1/drain")
     api("POST", f"/nodes/{THIRD}-1/resume")
+    api("POST", "/faults", json={"kind": "partition", "regions": [REGIONS[0], THIRD]})
+    wait_for(lambda: api("GET", "/status").json()["partial_faults"])
     api("POST", "/faults", json={"kind": "isolate", "regions": [THIRD]})
     wait_for(lambda: third.http.get(f"http://{third.address}/readyz").status_code == 503)
     wait_for(lambda: api("GET", "/status", sizes=True).json()["outages"])
