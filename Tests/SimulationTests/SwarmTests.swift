@@ -92,6 +92,8 @@ import Testing
             9_803_598,
             // The catalog's plan promotes a learner that has just lost its power and been removed, beside a lost voter.
             9_812_120,
+            // A replica is removed while its writes wait for a stalled disk.
+            830_574,
         ] as [UInt64])
     func rareWorldsConverge(seed: UInt64) {
         let result = Simulation.run(.swarm(Self.map, seed: seed), seed: seed, storage: NodeStorage.maker())

@@ -67,6 +67,12 @@ struct Disk {
         pending.removeFirst(min(count, pending.count))
     }
 
+    /// The real log orders a removal after the group's pending writes, so none of them outlives it.
+    mutating func remove(_ group: GroupID) {
+        _ = groups.remove(group)
+        pending = pending.map { write in Write(token: write.token, parts: write.parts.filter { $0.0 != group }) }
+    }
+
     private mutating func apply(_ persist: RaftPersist, _ group: GroupID) {
         if groups[group] == nil { groups[group] = GroupLog() }
         _ = groups.update(group) { $0.write(persist) }

@@ -30,10 +30,7 @@ extension World {
     }
 
     mutating func remove(_ group: GroupID, _ node: Int) {
-        guard let storage = storage(node) else {
-            _ = hosts[node].disk.groups.remove(group)
-            return
-        }
+        guard let storage = storage(node) else { return hosts[node].disk.remove(group) }
         storage.forget(group)
         beginSync(node, storage)
     }
