@@ -34,6 +34,10 @@ def test_both_kinds_are_used_across_a_cut_link(tmp_path):
         near, middle, far = (f"{region}-1" for region in REGIONS)
         wait_for(lambda: faults(cluster) == {("cut_link", near, far, middle), ("cut_link", far, near, middle)})
         assert f"{far} cannot connect to {near}, and relays through {middle}" in cluster.cli("doctor", check=False).stdout
+        address = next(node["endpoints"]["http"] for node in cluster.nodes if node["name"] == far)
+        with httpx.Client(base_url=f"http://{address}", headers={"authorization": f"Bearer {cluster.token}"}, trust_env=False) as api:
+            assert f'atoll_partial_fault{{kind="cut_link",peer="{near}"}} 1' in api.get("/metrics").text
+            wait_for(lambda: f"{far} cannot connect to {near}" in str(api.get("/v1/cluster").json()["problems"]))
         cluster.cli("fault", "heal")
         wait_for(lambda: not faults(cluster))
 
