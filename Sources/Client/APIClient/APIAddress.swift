@@ -15,8 +15,8 @@ package enum APIAddress {
         return (HostPort(String(rest)) ?? HostPort("\(rest):443")).map { secure($0.description) }
     }
 
-    /// Normalizes one address, or several that are separated by commas. A list must not mix HTTPS and plain HTTP: whoever can block the
-    /// HTTPS endpoints could otherwise make the client send its token in clear text.
+    /// Normalizes one address, or several that are separated by commas. A list must not mix HTTPS and plain HTTP: an attacker who blocks
+    /// the HTTPS endpoints could otherwise make the client send its token in clear text.
     package static func parseList(_ text: String) throws(FileFailure) -> [String] {
         func invalid(_ cause: String) -> FileFailure { FileFailure(.invalid, operation: "connect", object: "", cause: cause) }
         var addresses: [String] = []

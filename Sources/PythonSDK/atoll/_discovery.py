@@ -61,7 +61,7 @@ def _address(endpoint: str) -> str:
 def remote(endpoint: str, token: str | None, ca_file: str | None = None) -> Cluster:
     """`endpoint` is one address, or several separated by commas."""
     addresses = list(dict.fromkeys(map(_address, re.split(", *", endpoint))))
-    # Whoever can block the HTTPS endpoints could otherwise make the client send its token in clear text.
+    # An attacker who blocks the HTTPS endpoints could otherwise make the client send its token in clear text.
     if len({address.startswith(tls.SCHEME) for address in addresses}) > 1:
         raise InvalidError(
             f"invalid endpoint {endpoint!r}: the list mixes HTTPS and plain HTTP; begin every address with https://, or none"
