@@ -179,8 +179,8 @@ def test_gauges_and_readiness_follow_the_loss_of_a_majority(deploy):
         wait_for(lambda node=node: get(node, "/readyz").text == "ready\n")
     used = set(re.findall(r"\batoll_\w+", ALERTS + DASHBOARD))
     wait_for(lambda: "atoll_chunks" in Scrape(deployment, survivor).names)
-    # Only a node with a bucket has the first, and only content that lacks copies has the second.
-    assert used - Scrape(deployment, survivor).names == {"atoll_object_store_failing", "atoll_content_at_risk"}
+    # Only a node with a bucket has the first. The others exist only during their faults.
+    assert used - Scrape(deployment, survivor).names == {"atoll_object_store_failing", "atoll_content_at_risk", "atoll_partial_fault"}
 
     # Idle groups stop their heartbeats, and still have leaders.
     idle_since = gauge("atoll_uptime_seconds")

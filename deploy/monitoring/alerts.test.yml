@@ -207,6 +207,31 @@ tests:
 
   - interval: 1m
     input_series:
+      # A series exists only during its fault. Those of b end before their alerts fire.
+      - series: 'atoll_partial_fault{job="atoll", instance="a", kind="stalled_disk"}'
+        values: _x10 1x90
+      - series: 'atoll_partial_fault{job="atoll", instance="b", kind="stalled_disk"}'
+        values: _x10 1 stale
+      - series: 'atoll_partial_fault{job="atoll", instance="a", kind="cut_link", peer="c"}'
+        values: _x10 1x90
+      - series: 'atoll_partial_fault{job="atoll", instance="b", kind="cut_link", peer="c"}'
+        values: _x10 1x3 stale
+    alert_rule_test:
+      - {alertname: AtollDiskStalled, eval_time: 10m, exp_alerts: []}
+      - alertname: AtollDiskStalled
+        eval_time: 12m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: atoll, instance: a, kind: stalled_disk}
+            exp_annotations: {summary: "The disk of a is stalled."}
+      - {alertname: AtollLinkCut, eval_time: 14m, exp_alerts: []}
+      - alertname: AtollLinkCut
+        eval_time: 16m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: atoll, instance: a, kind: cut_link, peer: c}
+            exp_annotations: {summary: "a cannot connect to the live node c."}
+
+  - interval: 1m
+    input_series:
       - series: 'atoll_chunks_quarantined{job="atoll", instance="a"}'
         values: 0x9 4x90
     alert_rule_test:

@@ -113,6 +113,22 @@ groups:
         annotations:
           summary: "The disk of {{ $labels.instance }} does not respond."
 
+      - alert: AtollDiskStalled
+        expr: atoll_partial_fault{kind="stalled_disk"} == 1
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "The disk of {{ $labels.instance }} is stalled."
+
+      - alert: AtollLinkCut
+        expr: atoll_partial_fault{kind="cut_link"} == 1
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} cannot connect to the live node {{ $labels.peer }}."
+
       - alert: AtollChunksQuarantined
         expr: atoll_chunks_quarantined > 0
         for: 60m
