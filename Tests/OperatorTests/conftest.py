@@ -1,10 +1,14 @@
 """The tests run the program that ATOLL_BINARY names, set up as an operator would."""
 
 import os
+import socket
 
 import pytest
 
 from deployments import Deployment
+
+# Read when grpcio is imported. Its fork handlers are not needed, because every child process executes another program.
+os.environ["GRPC_ENABLE_FORK_SUPPORT"] = "0"
 
 
 @pytest.fixture(scope="session", autouse=True)
@@ -32,3 +36,11 @@ def deploy(tmp_path_factory):
     yield create
     for deployment in created:
         deployment.kill()
+
+
+@pytest.fixture
+def dead():
+    """An address that refuses connections, and one that accepts them and never answers."""
+    with socket.socket() as refusing, socket.create_server(("127.0.0.1", 0)) as hanging:
+        refusing.bind(("127.0.0.1", 0))
+        yield [f"127.0.0.1:{each.getsockname()[1]}" for each in (refusing, hanging)]

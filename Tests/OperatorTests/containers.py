@@ -141,6 +141,8 @@ def test_csi_chart_passes_lint_and_the_kubernetes_schemas(tmp_path):
     ("values", "message"),
     [
         ({"endpoint": ""}, "/endpoint"),
+        ({"endpoint": "https://a:7443,"}, "/endpoint"),
+        ({"endpoint": "https://a:7443,b:7443"}, "/endpoint"),
         ({"endpoints": []}, "'endpoints' not allowed"),
         ({"ca": "authority/ca.pem"}, "use --set-file"),
         ({"ca": "BEGIN CERTIFICATE BEGIN PRIVATE KEY"}, "and no key"),
@@ -155,6 +157,19 @@ def test_csi_chart_passes_lint_and_the_kubernetes_schemas(tmp_path):
 def test_csi_chart_refuses_wrong_values(values, message):
     result = csi_template(values, check=False)
     assert result.returncode != 0 and message in result.stderr
+
+
+def test_csi_chart_passes_a_list_of_endpoints_to_the_driver_and_the_controller():
+    endpoints = "https://a.example:7443,https://10.0.0.2:7443,https://[fd00::3]:7443"
+    values = "image.repository=atoll,claims.secret=atoll,endpoint=" + endpoints.replace(",", r"\,")
+    objects = {
+        item["metadata"]["name"]: item
+        for item in yaml.safe_load_all(tool("helm", "template", "csi", CSI_CHART, "--set", values).stdout)
+        if item["kind"] in ("DaemonSet", "Deployment")
+    }
+    for name in ["csi-driver", "csi-controller"]:
+        containers = objects[name]["spec"]["template"]["spec"]["containers"]
+        assert any(f"--endpoint={endpoints}" in container["args"] for container in containers)
 
 
 def test_csi_chart_separates_privileges_from_api_access():

@@ -3,7 +3,6 @@
 import contextlib
 import http.server
 import os
-import socket
 import subprocess
 import threading
 import time
@@ -16,14 +15,6 @@ from deployments import HTTP_PORT, PEER_PORT, atoll
 
 #: One probe's timeout, and the start of the program on a busy machine. A request to a hung node takes 35 s.
 PROMPT_S = 10
-
-
-@pytest.fixture
-def dead():
-    """An address that refuses connections, and one that accepts them and never answers."""
-    with socket.socket() as refusing, socket.create_server(("127.0.0.1", 0)) as hanging:
-        refusing.bind(("127.0.0.1", 0))
-        yield [f"127.0.0.1:{each.getsockname()[1]}" for each in (refusing, hanging)]
 
 
 @contextlib.contextmanager

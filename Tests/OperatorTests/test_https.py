@@ -8,12 +8,15 @@ import ssl
 import subprocess
 import sys
 from pathlib import Path
+from types import SimpleNamespace
 
 import httpx
 import pytest
 
 from clusters import wait_for
+from csi_client import MULTI_NODE_MULTI_WRITER, Client, entries
 from deployments import HTTP_PORT, Deployment, atoll
+from kubelets import Daemon, Kubelet
 
 HTTPS_PORT = 7443
 SDK = Path(__file__).parents[2] / "Sources/PythonSDK"
@@ -166,6 +169,38 @@ def test_run_mounts_over_https_and_passes_the_cluster_on(cluster, tmp_path):
     script = f'cd / && echo hello > {tmp_path}/a && "$ATOLL_BINARY" volume commit {tmp_path} && "$ATOLL_BINARY" volume ls mounted'
     result = atoll("run", *options, "--", "sh", "-c", script, variables={"ATOLL_TOKEN": cluster.token}, cwd=cluster.directory)
     assert "a" in result.stdout.split()
+
+
+@pytest.fixture
+def endpoints(cluster, dead):
+    """A list in which only the last endpoint answers."""
+    return ",".join([*(f"https://{address}" for address in dead), url(cluster.nodes[1])])
+
+
+def test_command_line_and_sdk_skip_dead_endpoints(cluster, endpoints):
+    cli(cluster, "nfs", "create", "listed", ATOLL_ENDPOINT=endpoints)
+    result = python(cluster, 'atoll.NetworkFileSystem.from_name("listed").listdir("/")', ATOLL_ENDPOINT=endpoints)
+    assert result.returncode == 0, result.stderr
+
+
+@pytest.mark.skipif(os.geteuid() != 0, reason="the CSI mounter needs root")
+def test_csi_controller_and_driver_skip_dead_endpoints(cluster, endpoints):
+    program, access = os.environ["ATOLL_BINARY"], ["--endpoint", endpoints, "--ca-file", cluster.authority / "ca.pem"]
+    # The later --endpoint replaces the harness's plain one.
+    with Kubelet(SimpleNamespace(program=program, token=cluster.token), cluster.nodes[0].address, *access) as kubelet:
+        controller = Daemon(kubelet.directory, "controller", program, "csi", "controller", *access)
+        capability = {"mount": {}, "access_mode": {"mode": MULTI_NODE_MULTI_WRITER}}
+        claim = {"name": "claim", "parameters": entries({"kind": "nfs"}), "secrets": entries({"token": cluster.token})}
+        try:
+            controller.start()
+            volume = Client(controller.socket)("CreateVolume", **claim, volume_capabilities=[capability]).volume
+        finally:
+            controller.kill()
+        context = {entry.key: entry.value for entry in volume.volume_context}
+        pod = kubelet.publish(**context)
+        (pod.path / "file").write_text("from a pod")
+        kubelet.unpublish_all()
+    assert cli(cluster, "nfs", "get", context["name"], "/file", "-").stdout == "from a pod"
 
 
 def test_certificate_is_replaced_without_a_restart(deploy):
