@@ -3,6 +3,7 @@
 import itertools
 import json
 import re
+from datetime import UTC, datetime
 
 import pytest
 from playwright.sync_api import expect
@@ -46,12 +47,16 @@ def page(visitors, world, world_api):
 
 @pytest.fixture
 def open_with_status(visitors, world, world_api):
-    """Opens the page on a real status with some fields replaced, for states that would need many nodes or a quiet machine."""
+    """Opens the page on a real status with some fields replaced, for states that would need many nodes or a quiet machine.
+
+    `change_status` replaces more fields later.
+    """
 
     def open_page(viewport=NARROW, **fields):
         status = json.dumps(world_api("GET", "/cluster").json() | fields)
-        script = f"""window.EventSource = class extends EventTarget {{
-            send = () => this.dispatchEvent(new MessageEvent("cluster", {{ data: {json.dumps(status)} }}));
+        script = f"""window.clusterStatus = JSON.parse({json.dumps(status)});
+        window.EventSource = class extends EventTarget {{
+            send = () => this.dispatchEvent(new MessageEvent("cluster", {{ data: JSON.stringify(clusterStatus) }}));
             timer = setInterval(this.send, 500);
             close() {{ clearInterval(this.timer); }}
         }};"""
@@ -61,6 +66,14 @@ def open_with_status(visitors, world, world_api):
         return page
 
     return open_page
+
+
+def change_status(page, **fields):
+    page.evaluate("fields => Object.assign(clusterStatus, fields)", fields)
+
+
+def partial_fault(kind, node, peer=None, relay=None):
+    return {"kind": kind, "node": node, "peer": peer, "relay": relay, "condition": f"{node} has a fault.", "advice": "Check it."}
 
 
 def row(page, table, heading):
@@ -85,6 +98,10 @@ def map_label(page, text):
 
 def problems(page, text):
     return page.get_by_role("region", name="Needs attention").get_by_role("listitem").filter(has_text=text)
+
+
+def timeline(page):
+    return page.get_by_role("list", name="Timeline")
 
 
 def banner(page, text):
@@ -147,6 +164,85 @@ def test_problems_show_commands_as_code_and_names_as_text(open_with_status):
     expect(open_with_status(problems=[]).get_by_text("Nothing needs attention.")).to_be_visible()
 
 
+@pytest.mark.parametrize("viewport", [WIDE, NARROW], ids=["wide", "narrow"])
+def test_partial_faults_are_drawn(open_with_status, world_api, viewport):
+    first, second, third = REGIONS
+    real = world_api("GET", "/cluster").json()["nodes"]
+    healthy = {"reachable": True, "gossip": "alive"}
+    nodes = [node | healthy | {"id": node["id"] + 100 * n, "name": f"{node['region']}-{n + 1}"} for node in real for n in range(3)]
+    pairs = [(f"{first}-{a}", f"{second}-{b}") for a, b in itertools.product("123", repeat=2)]
+    cuts = [partial_fault("cut_link", *ends, relay=THIRD) for pair in pairs for ends in (pair, pair[::-1])]
+    stalled = f"{third}-2"
+    page = open_with_status(viewport, nodes=nodes, partial_faults=[*cuts, partial_fault("stalled_disk", stalled)])
+    expect(region_map(page).locator(".arc.bad")).to_have_count(1)
+    for label in ("cut", f"{stalled}: disk stalled"):
+        expect(map_label(page, label)).to_be_visible()
+    if viewport is WIDE:
+        expect(map_label(page, f"via {THIRD}")).to_be_visible()
+    expect(region_map(page)).to_have_accessible_description(
+        f"The disk of {stalled} is stalled. Links between {first} and {second}: cut, via {THIRD}."
+    )
+    expect(link_cell(page, second, first)).to_contain_text(f"via {THIRD}")
+    expect(node_row(page, stalled)).to_contain_text("Stalled")
+    expect(page.get_by_role("table", name="Nodes").get_by_text("Link cut")).to_have_count(6)
+    assert colliding_labels(page) == []
+    assert not overflows(page)
+    screenshot(page, f"overview-partial-faults-{viewport['width']}")
+
+    change_status(page, partial_faults=[partial_fault("cut_link", THIRD, stalled)])
+    expect(region_map(page)).to_have_accessible_description(f"Links within {third}: 1 of 3 cut, no relay.")
+    expect(map_label(page, "2 nodes: link cut")).to_be_visible()
+    expect(link_cell(page, third, third)).to_contain_text("1 of 3 cut")
+    expect(region_map(page).locator(".arc.bad")).to_have_count(0)
+
+    change_status(page, partial_faults=[])
+    expect(region_map(page).locator(".place.good")).to_have_count(3)
+    expect(page.get_by_role("table", name="Nodes").get_by_text(re.compile("Link cut|Stalled"))).to_have_count(0)
+
+
+def test_timeline_shows_text_and_keeps_the_readers_place(open_with_status):
+    page = open_with_status(timeline=[])
+    expect(page.get_by_role("region", name="Timeline")).to_contain_text("No recent faults")
+    now = datetime(2026, 3, 10, 12, tzinfo=UTC)
+    page.clock.set_fixed_time(now)
+    older = [{"time": f"2026-03-05T12:00:{59 - n}.5Z", "kind": "move", "message": f"Volume '<b>{n}</b>' moved."} for n in range(50)]
+    change_status(page, timeline=older)
+    entries = timeline(page).get_by_role("listitem")
+    expect(entries).to_have_count(50)
+    expect(entries.first).to_have_text(re.compile(r"^Mar [56], \d+:\d\d:59\s[AP]MMoveVolume '<b>0</b>' moved\.$"))
+    assert not overflows(page)
+
+    reading = timeline(page).get_by_text(older[30]["message"])
+    timeline(page).focus()
+    reading.scroll_into_view_if_needed()
+    reading.select_text()
+    position = reading.bounding_box()
+    newest = {"time": now.isoformat(), "kind": "fault", "message": f"The disk of {SECOND} stalled."}
+    change_status(page, timeline=[newest, newest, *older[:-2]])
+    expect(entries.filter(has_text=newest["message"])).to_have_count(2)
+    expect(entries.first).to_have_text(re.compile(r"^\d+:\d\d:00\s[AP]MFault"))
+    expect(entries).to_have_count(50)
+    expect(timeline(page)).to_be_focused()
+    assert page.evaluate("() => getSelection().toString()") == older[30]["message"]
+    assert reading.bounding_box() == pytest.approx(position, abs=1)
+
+
+def test_stalled_disk_is_marked_and_stays_in_the_timeline(page, world):
+    marks = [node_row(page, THIRD).get_by_text("Stalled"), map_label(page, "disk stalled")]
+    try:
+        world.cli("fault", "stall", THIRD)
+        for mark in marks:
+            expect(mark).to_be_visible()
+        screenshot(page, "overview-disk-stalled")
+    finally:
+        world.cli("fault", "heal")
+    for mark in marks:
+        expect(mark).to_have_count(0)
+    entries = timeline(page).get_by_role("listitem").filter(has_text=THIRD).filter(has_text="disk")
+    for kind in ("Fault", "Recovery"):
+        expect(entries.filter(has=page.get_by_text(kind, exact=True)).first).to_be_visible()
+
+
 @pytest.mark.long
 def test_leaders_follow_the_catalog_and_link_to_their_pages(page, world_api, name):
     expect(page.get_by_role("heading", name="No file systems")).to_be_visible()
@@ -177,7 +273,7 @@ def test_slowed_and_cut_links_are_marked(page, world):
         expect(link_cell(page, second, third)).to_contain_text("slowed")
         expect(region_map(page)).to_contain_text("slowed")
         world.cli("fault", "partition", second, third)
-        expect(link_cell(page, third, second)).to_have_text("cut")
+        expect(link_cell(page, third, second)).to_have_text(re.compile("^cut"))
         expect(map_label(page, "cut")).to_be_visible()
     finally:
         world.cli("fault", "heal")

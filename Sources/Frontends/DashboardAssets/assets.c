@@ -135,6 +135,9 @@ static const unsigned char overview_leaders_js[] = {
 static const unsigned char overview_regions_js[] = {
 #embed "static/overview-regions.js"
 };
+static const unsigned char overview_timeline_js[] = {
+#embed "static/overview-timeline.js"
+};
 static const unsigned char overview_css[] = {
 #embed "static/overview.css"
 };
@@ -246,6 +249,7 @@ static const atoll_asset assets[] = {
     ASSET("static/overview-geometry.js", overview_geometry_js),
     ASSET("static/overview-leaders.js", overview_leaders_js),
     ASSET("static/overview-regions.js", overview_regions_js),
+    ASSET("static/overview-timeline.js", overview_timeline_js),
     ASSET("static/overview.css", overview_css),
     ASSET("static/overview.js", overview_js),
     ASSET("static/region-picker.js", region_picker_js),

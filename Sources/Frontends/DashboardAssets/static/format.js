@@ -29,3 +29,14 @@ export function formatTime(time) {
   const date = new Date(typeof time === "number" ? time / 1e6 : time);
   return time == null || Number.isNaN(date.getTime()) ? UNKNOWN : TIME.format(date);
 }
+
+const TIME_OF_DAY = new Intl.DateTimeFormat(undefined, { timeStyle: "medium" });
+const DAY = new Intl.DateTimeFormat(undefined, { month: "short", day: "numeric" });
+
+/** An RFC 3339 time to the second, with its day unless that is today. */
+export function formatRecentTime(time) {
+  const date = new Date(time);
+  if (time == null || Number.isNaN(date.getTime())) return UNKNOWN;
+  const isToday = date.toDateString() === new Date().toDateString();
+  return isToday ? TIME_OF_DAY.format(date) : `${DAY.format(date)}, ${TIME_OF_DAY.format(date)}`;
+}

@@ -33,6 +33,21 @@ function regionLabel(region, box, point, detail) {
   ];
 }
 
+function linkLabel(link, curve, placer) {
+  const width = textWidth(link.text) + 14;
+  const tall = link.detail && placer.onArc(curve, { width: Math.max(width, textWidth(link.detail, 400) + 14), height: 20 + LINE_HEIGHT });
+  const box = tall ?? placer.onArc(curve, { width, height: 20 });
+  if (!box) return null;
+  const top = box.y - (tall ? LINE_HEIGHT / 2 : 0);
+  return svg(
+    "g",
+    { class: `time ${link.tone}` },
+    rectangle(box, 10),
+    svg("text", { x: box.x, y: top }, link.text),
+    tall && svg("text", { x: box.x, y: top + LINE_HEIGHT, class: "detail" }, link.detail),
+  );
+}
+
 function marker(region, point) {
   const parts = [svg("circle", { class: "halo", r: 13 }), svg("circle", { r: 8 }), svg("path", { d: SIGNS[region.tone] })];
   return svg("g", { class: "marker", transform: `translate(${point.x} ${point.y})` }, parts);
@@ -40,10 +55,10 @@ function marker(region, point) {
 
 /**
  * Fills `container`. A label without free space is left out: the table under the map has every value.
- * @param {{regions: {name, title, latitude, longitude, tone, note}[], links: {from, to, tone, text}[], selected: string,
- *     onSelect: (name: string) => void}} content
+ * @param {{regions: {name, title, latitude, longitude, tone, note}[], links: {from, to, tone, text, detail}[], description: string,
+ *     selected: string, onSelect: (name: string) => void}} content `description` states the faults for screen readers.
  */
-export function drawMap(container, { regions, links, selected, onSelect }) {
+export function drawMap(container, { regions, links, description, selected, onSelect }) {
   const isCrowded = regions.length > 6;
   container.classList.toggle("crowded", isCrowded);
   const frame = { width: container.clientWidth, height: container.clientHeight };
@@ -57,7 +72,7 @@ export function drawMap(container, { regions, links, selected, onSelect }) {
   const placer = new LabelPlacer(frame, points);
   const isWide = frame.width >= 600;
   // Many arcs from one region run side by side, so their times go to the labels at their far ends.
-  const isBundled = (link) => isCrowded && link.from === selected;
+  const isBundled = (link) => isCrowded && link.from === selected && !link.detail;
 
   const places = regions.map((region, index) => {
     const title = region.title === region.name ? null : region.title;
@@ -77,13 +92,11 @@ export function drawMap(container, { regions, links, selected, onSelect }) {
 
   // Short arcs have the fewest places for a label, so they choose first.
   const shortestFirst = [...links.entries()].filter(([, link]) => !isBundled(link)).sort(([a], [b]) => curves[a].length - curves[b].length);
-  const times = shortestFirst.map(([index, link]) => {
-    const box = placer.onArc(curves[index], { width: textWidth(link.text) + 14, height: 20 });
-    return box && svg("g", { class: `time ${link.tone}` }, rectangle(box, 10), svg("text", { x: box.x, y: box.y }, link.text));
-  });
+  const times = shortestFirst.map(([index, link]) => linkLabel(link, curves[index], placer));
 
   const arcs = links.map((link, index) => svg("path", { class: `arc ${link.tone}`, d: curves[index].path }));
   const label = "Map of the regions. The table that follows has the same round trips.";
   const layers = [arcs, places, times].map((layer) => svg("g", {}, layer));
-  update(container, svg("svg", { role: "img", "aria-label": label }, land && landShape(), layers));
+  const attributes = { role: "img", "aria-label": label, "aria-describedby": "map-faults" };
+  update(container, svg("svg", attributes, land && landShape(), layers, svg("desc", { id: "map-faults" }, description)));
 }

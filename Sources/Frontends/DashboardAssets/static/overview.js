@@ -5,7 +5,8 @@ import { healthBadge } from "./filesystems.js";
 import { formatBytes, formatCount, formatMs } from "./format.js";
 import { onCluster, onConnection } from "./live.js";
 import "./overview-leaders.js";
-import { showRegions } from "./overview-regions.js";
+import { partialFaults, showRegions } from "./overview-regions.js";
+import { showTimeline } from "./overview-timeline.js";
 
 const GOSSIP_TONES = { alive: "good", suspect: "warn", dead: "bad" };
 
@@ -54,6 +55,10 @@ function stateBadges(node) {
   ];
 }
 
+function faultBadge(text, faults) {
+  return faults.length > 0 && el("span", { class: "badge warn", title: faults.map((fault) => fault.condition).join("\n") }, text);
+}
+
 function diskUse({ name, disk_bytes: total, free_bytes: free }) {
   if (!total || free == null) return "–";
   const percent = Math.round((100 * (total - free)) / total);
@@ -70,13 +75,15 @@ function nodeRow(node, cluster) {
   const isServing = node.id === cluster.node;
   const leadsCatalog = node.id === cluster.catalog.leader;
   const leads = [leadsCatalog && badge("Catalog", "volume"), node.leads > 0 && formatCount(node.leads, "file system")];
+  const stall = faultBadge("Stalled", partialFaults(cluster, "stalled_disk", [node]));
+  const cut = faultBadge("Link cut", partialFaults(cluster, "cut_link", [node]));
   return el(
     "tr",
     {},
     el("th", { scope: "row" }, el("div", { class: "row" }, el("span", {}, node.name), isServing && badge("Serves this page"))),
     el("td", { class: "wide-only" }, node.region),
-    el("td", {}, el("div", { class: "row" }, stateBadges(node))),
-    el("td", {}, diskUse(node)),
+    el("td", {}, el("div", { class: "row" }, stateBadges(node), cut)),
+    el("td", {}, el("div", { class: "row" }, diskUse(node), stall)),
     el("td", { class: "number wide-only" }, formatMs(node.reachable && !isServing ? node.rtt_ms : null)),
     el("td", {}, leads.some(Boolean) ? el("div", { class: "row" }, leads) : "–"),
   );
@@ -89,6 +96,7 @@ onCluster((cluster) => {
   showSummary(cluster);
   showProblems(cluster);
   showRegions(cluster);
+  showTimeline(cluster);
   update(byId("nodes"), ...cluster.nodes.map((node) => nodeRow(node, cluster)));
   update(byId("viewpoint"), `As seen from ${cluster.nodes.find((node) => node.id === cluster.node)?.name ?? "this node"}`);
   update(byId("version"), `Atoll ${cluster.version}`);
@@ -104,5 +112,6 @@ onConnection((isConnected) => {
   if (isLoaded) return;
   update(byId("map"), errorNotice("Cannot load the cluster's status", new Error("The node does not respond."), () => location.reload()));
   update(byId("nodes"));
+  update(byId("timeline-state"), el("p", { class: "summary-line muted" }, "Unknown"));
   document.querySelectorAll(".stats small").forEach((detail) => update(detail, "Unknown"));
 });
