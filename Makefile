@@ -58,7 +58,7 @@ DEMO_DIR ?=
 .PHONY: demo test test-long build release packages test-packages check format format-check bench soak soak-mount fuzz mutants hashes record-hashes record-baseline check-baseline scenarios clean \
     docs docs-check lint python-environment test-python test-browser test-client quick bench-python bench-dashboard bench-trees bench-follow \
     install uninstall dist test-dist test-operator test-mounts test-containers test-kubernetes kubernetes-tests test-s3 test-upgrade bench-s3 \
-    bench-weights bench-datasets bench-release bench-traces test-old-kernel pictures toolchain test-systemd
+    bench-failures bench-weights bench-datasets bench-release bench-traces test-old-kernel pictures toolchain test-systemd
 
 # `atoll demo`, with the release build or the program that ATOLL_BINARY names. DEMO_OPTIONS are passed to `atoll compare`.
 expanded = $(patsubst ~/%,$(HOME)/%,$(1))
@@ -206,10 +206,13 @@ test-s3: python-environment
 	./Tests/S3Tests/tools.sh $(SCRATCH)/s3-tools
 	S3_TOOLS=$(abspath $(SCRATCH))/s3-tools $(PYTEST) Tests/S3Tests $(PYTEST_ARGS)
 
-# A rolling upgrade from the first release under writes. Builds that release unless OLD_ATOLL names its program.
-test-upgrade: $(if $(OLD_ATOLL),,toolchain) python-environment
-	old=$(or $(OLD_ATOLL),$$(./Tests/CI/build-first-release.sh $(SCRATCH)/first-release)) && \
+# Rolling upgrades under writes: from the first release, and from the previous one with its mounts connected.
+# Builds those releases unless OLD_ATOLL and PREVIOUS_ATOLL name their programs.
+test-upgrade: $(if $(and $(OLD_ATOLL),$(PREVIOUS_ATOLL)),,toolchain) python-environment
+	old=$(or $(OLD_ATOLL),$$(./Tests/CI/build-old-release.sh 308976d $(SCRATCH)/first-release)) && \
 	    OLD_ATOLL=$$old $(PYTEST) --capture no Tests/OperatorTests/rolling_upgrade.py Tests/OperatorTests/spread_upgrade.py
+	previous=$(or $(PREVIOUS_ATOLL),$$(./Tests/CI/build-old-release.sh 25298706 $(SCRATCH)/previous-release)) && \
+	    PREVIOUS_ATOLL=$$previous $(PYTEST) --capture no Tests/OperatorTests/mounted_upgrade.py
 
 python-environment:
 	./Tests/CI/python-environment.sh $(SCRATCH)/sdk
@@ -222,6 +225,10 @@ lint: python-environment
 # The SDK's transfers beside the command line's, and the cost of a function call.
 bench-python: release python-environment
 	$(SCRATCH)/sdk/venv/bin/python Tests/Benchmarks/bench_python.py $$(./deploy/binary-path.sh $(SCRATCH)/release release)
+
+# The longest pause of a mount's writes under each fault. Needs root and nft. BENCH_ARGS takes --rows, --limit and --on-leader.
+bench-failures: release
+	python3 Tests/Benchmarks/bench_failures.py $$(./deploy/binary-path.sh $(SCRATCH)/release release) $(BENCH_ARGS)
 
 # The time to the dashboard's first page of a long list and of a large directory.
 bench-dashboard: release python-environment test-packages
@@ -337,4 +344,4 @@ clean:
 	[ ! -d $(SCRATCH)/kubernetes ] || ./Tests/Kubernetes/cluster/down.sh $(SCRATCH)/kubernetes
 	rm -rf $(SCRATCH)/debug $(SCRATCH)/release $(SCRATCH)/fuzz $(SCRATCH)/sdk $(SCRATCH)/client \
 	    $(SCRATCH)/test-logs $(SCRATCH)/dist-roots $(SCRATCH)/container-tools $(SCRATCH)/first-release $(SCRATCH)/promtool \
-	    $(SCRATCH)/s3-tools $(SCRATCH)/kubernetes dist
+	    $(SCRATCH)/previous-release $(SCRATCH)/s3-tools $(SCRATCH)/kubernetes dist
