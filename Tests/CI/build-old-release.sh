@@ -1,14 +1,14 @@
 #!/bin/sh
-# Builds the first release from the git history, once, and prints the path of its program. Usage: build-first-release.sh DIRECTORY
+# Builds an earlier release from the git history, once, and prints the path of its program. Usage: build-old-release.sh COMMIT DIRECTORY
 set -eu
-commit=308976d
-mkdir -p "$1"
-directory=$(cd "$1" && pwd)
+commit=$1
+mkdir -p "$2"
+directory=$(cd "$2" && pwd)
 cd "$(dirname "$0")/../.."
 
 if [ ! -d "$directory/source" ]; then
     git cat-file -e "$commit^{commit}" 2>/dev/null || {
-        echo "cannot build the first release: commit $commit is not in this checkout; run git fetch --unshallow, or set OLD_ATOLL" >&2
+        echo "cannot build the release $commit: it is not in this checkout; run git fetch --unshallow" >&2
         exit 1
     }
     rm -rf "$directory/unpacking"
@@ -16,7 +16,7 @@ if [ ! -d "$directory/source" ]; then
     git archive --output "$directory/source.tar" "$commit"
     tar -xf "$directory/source.tar" -C "$directory/unpacking"
     rm "$directory/source.tar"
-    # That commit accepts later versions of its dependencies. Pin those that it was released with.
+    # The first release accepts later versions of its dependencies. Pin those that it was released with.
     sed -i '/\.package(url:/s/from:/exact:/' "$directory/unpacking/Package.swift"
     mv "$directory/unpacking" "$directory/source"
 fi
