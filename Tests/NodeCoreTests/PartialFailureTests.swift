@@ -16,9 +16,7 @@ extension TestCluster {
 
     fileprivate func read(_ path: String, _ session: SessionID, on node: Int) throws -> [UInt8] {
         let handle = try openFile(path, .read, session, on: node).handle
-
         return try perform(.read(handle: handle, offset: 0, length: 1 << 20), session, on: node).data ?? []
-
     }
 }
 
@@ -52,6 +50,26 @@ extension TestCluster {
         cluster.connect(2, to: 0, after: .zero)
         cluster.run(for: .seconds(1))
         #expect(cluster.hosts[2].state.partialFaults == [] && cluster.faults == [])
+    }
+
+    @Test func aConnectionThatOpensWhileTheNodeJoinsCounts() throws {
+        let cluster = try start()
+        cluster.beforeNextStart = [.peerLost(NodeID(2))]
+        let joiner = cluster.join("a")
+        cluster.run(for: .seconds(30))
+        try #require(cluster.hosts[joiner].state.knowsCatalog)
+        #expect(cluster.hosts[joiner].state.partialFaults == [])
+    }
+
+    /// The third region may not relay this volume.
+    @Test func aRestrictedVolumeUsesTheDirectLinkBeforeItIsReportedBack() throws {
+        let cluster = try start()
+        let volume = try volume(stored: ["a", "b"], cluster)
+        cluster.cutLink(0, 1)
+        cluster.cut = { _, _ in false }
+        #expect(!cluster.hosts[0].state.partialFaults.isEmpty)
+        cluster.run(for: .seconds(20))
+        #expect(cluster.leader(of: volume) != nil)
     }
 
     /// The relay stores none of the volume, so it must fetch the content for both directions.

@@ -223,6 +223,9 @@ final class TestCluster {
         stalled = []
     }
 
+    /// What the next node to start gets first. A live node dials its peers before it starts its core.
+    var beforeNextStart: [Event] = []
+
     /// Begins, now and after every restart.
     private func run(_ index: Int, _ id: NodeID, _ introduction: NodeIntroduction?, _ founders: [NodeIntroduction]) {
         hosts[index].introduction = introduction
@@ -239,6 +242,7 @@ final class TestCluster {
 
     private func begin(_ index: Int) {
         var effects: [Effect] = []
+        for event in exchange(&beforeNextStart, with: []) { hosts[index].state.handle(event, now: now, into: &effects) }
         hosts[index].state.start(now: now, into: &effects)
         interpret(effects, on: index)
     }

@@ -67,6 +67,7 @@ package struct NodeState {
         node.now = now
         node.counters.events += 1
         guard !admission.isJoining else {
+            followConnection(event)
             admission.whileJoining(event, &node)
             if !admission.isJoining { begin() }
             if case .timer(.housekeeping, _) = event { node.emit(.startTimer(.housekeeping, generation: 0, at: now + .seconds(1))) }

@@ -71,6 +71,12 @@ extension NodeState {
         if !measured.isEmpty { driveRaft(.roundTrips(measured)) }
     }
 
+    /// Keeps the routes current while the node joins. The host reports a new connection only once.
+    mutating func followConnection(_ event: Event) {
+        if case .peerConnected(let peer) = event { node.routes.forget(peer) }
+        if case .peerLost(let peer) = event { _ = node.routes.disconnect(peer) }
+    }
+
     mutating func peerConnected(_ peer: NodeID) {
         node.routes.forget(peer)
         mover.followRoutes(node)

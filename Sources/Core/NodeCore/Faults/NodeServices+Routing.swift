@@ -7,7 +7,7 @@ import Primitives
 // Sending to peers, directly or through a relay (`PeerRoutes`), and the faults that leave a node alive but of little use.
 extension NodeServices {
     /// `group` is the one whose names or content the message may carry; nil if it has only counters. Without a relay in one of that
-    /// group's regions, the message takes the direct link, where it is lost.
+    /// group's regions, the message takes the direct link, which may be back before the host reports it.
     mutating func send(_ message: Message, to peer: NodeID, about group: GroupID?, lane: Lane = .control, attachment: BufferID? = nil) {
         guard let relay = self.relay(to: peer, for: group) else { return emit(.send(to: peer, lane, message, attachment: attachment)) }
         send(.message(message), to: peer, through: relay, lane: lane, attachment: attachment)
@@ -16,8 +16,13 @@ extension NodeServices {
     mutating func send(_ batch: RaftBatch, to peer: NodeID) {
         guard routes.relayed.contains(peer) else { return emit(.send(to: peer, .control, .raft(batch), attachment: nil)) }
         var batches = OrderedTable<NodeID, RaftBatch>()
+        var direct: [RaftBatch.Item] = []
+        defer { if !direct.isEmpty { emit(.send(to: peer, .control, .raft(RaftBatch(items: direct)), attachment: nil)) } }
         for item in batch.items {
-            guard let relay = self.relay(to: peer, for: item.group) else { continue }
+            guard let relay = self.relay(to: peer, for: item.group) else {
+                direct.append(item)
+                continue
+            }
             if case .append = item.message {
                 // The host cannot split a relayed batch that exceeds a frame.
                 send(.message(.raft(RaftBatch(items: [item]))), to: peer, through: relay)
