@@ -280,7 +280,8 @@ def tour_outage(api, third, contract):
     api("POST", f"/nodes/{THIRD}-1/drain")
     api("POST", f"/nodes/{THIRD}-1/resume")
     api("POST", "/faults", json={"kind": "partition", "regions": [REGIONS[0], THIRD]})
-    wait_for(lambda: api("GET", "/status").json()["partial_faults"])
+    for path in ["/status", "/cluster"]:
+        wait_for(lambda path=path: all(map(api("GET", path).json().get, ["partial_faults", "timeline"])))
     api("POST", "/faults", json={"kind": "isolate", "regions": [THIRD]})
     wait_for(lambda: third.http.get(f"http://{third.address}/readyz").status_code == 503)
     wait_for(lambda: api("GET", "/status", sizes=True).json()["outages"])

@@ -122,7 +122,7 @@ package struct NodeStatus: Sendable {
     package var isDiskStalled = false
     /// Collected with any `Detail`.
     package var partialFaults: [PartialFault] = []
-
+    package var timeline: [TimelineEntry] = []
     package var outages: [Outage] = []
     package var content: [ContentHealth] = []
     package init(

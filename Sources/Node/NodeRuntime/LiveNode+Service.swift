@@ -237,6 +237,7 @@ extension LiveNode: NodeService {
         status.isDiskStalled = watchdog.isStalled
         if detail != nil {
             (status.outages, status.content, status.partialFaults) = await loop.read { ($0.outages, $0.contentAtRisk, $0.partialFaults) }
+            if detail != .metrics { status.timeline = await loop.read { $0.timeline } }
         }
         if detail == .metrics {
             let own = status.partialFaults.filter { $0.kind == .cutLink || status.isDiskStalled && $0.node == config.node.name }

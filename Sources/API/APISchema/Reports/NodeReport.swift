@@ -24,7 +24,8 @@ package struct NodeReport: Sendable, Hashable {
     /// Empty from a node of an older version.
     package var outages: [Outage] = []
     package var partialFaults: [PartialFault] = []
-
+    /// Oldest first.
+    package var timeline: [TimelineEntry] = []
     /// The file systems led here that lacked copies at their last survey.
     package var content: [ContentHealth] = []
 
@@ -89,6 +90,7 @@ extension NodeReport: JSONEncodable {
             $0.field("groups", groups)
             $0.field("outages", outages)
             $0.field("partial_faults", partialFaults)
+            $0.field("timeline", timeline)
             $0.field("content", content)
             $0.field("feature_level", featureLevel)
             $0.field("supported_feature_level", supportedFeatureLevel)
@@ -108,6 +110,7 @@ extension NodeReport: JSONEncodable {
         certificateExpiry = json["certificate_expiry_s"].flatMap { CertificateExpiry(json: $0) }
         if json["outages"] != nil { outages = try json.rows("outages") { json throws(FileFailure) in try Outage(json: json) } }
         if json["partial_faults"] != nil { partialFaults = try json.array("partial_faults").compactMap { PartialFault(json: $0) } }
+        if json["timeline"] != nil { timeline = try json.array("timeline").compactMap { TimelineEntry(json: $0) } }
         if json["content"] != nil { content = try json.rows("content") { json throws(FileFailure) in try ContentHealth(json: json) } }
     }
 }

@@ -41,3 +41,21 @@ extension PartialFault: JSONEncodable {
         self.init(kind: kind, node: node, peer: json["peer"]?.text, relay: json["relay"]?.text)
     }
 }
+
+extension TimelineEntry: JSONEncodable {
+    package func write(to writer: inout JSONWriter) {
+        writer.object {
+            $0.field("time", time.rfc3339)
+            $0.field("time_ns", time.nanoseconds)
+            $0.field("kind", kind.rawValue)
+            $0.field("message", message)
+        }
+    }
+
+    /// Nil for a kind that only a newer version knows.
+    package init?(json: JSON) {
+        guard let kind = json["kind"]?.text.flatMap(Kind.init), let time = try? json.signed("time_ns"), let message = json["message"]?.text
+        else { return nil }
+        self.init(time: WallTime(nanoseconds: time), kind: kind, message: message)
+    }
+}

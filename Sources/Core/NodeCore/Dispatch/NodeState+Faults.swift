@@ -17,6 +17,7 @@ extension NodeState {
         }
         for peer in node.stalledNodes where peer != node.settings.id { noteDisk(of: peer) }
         shedLeaderships()
+        node.recordFaults()
     }
 
     // MARK: Links

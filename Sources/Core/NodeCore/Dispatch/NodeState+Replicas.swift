@@ -142,6 +142,8 @@ extension NodeState {
         node.emit(.publish(.roleChanged(id, role: role.word, term: term, leader: leader)))
         if wasLeader, role != .leader { lostLeadership(id, leader) }
         if role == .leader { gainedLeadership(id) }
+        // The first term is the group's creation.
+        if role == .leader, !wasLeader, term > 1 { node.recordElection(in: id) }
         guard let leader else { return }
         node.calls.leaderElected(leader, of: id, now: node.now)
     }

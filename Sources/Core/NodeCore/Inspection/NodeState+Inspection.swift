@@ -16,7 +16,8 @@ extension NodeState {
     package var keptReads: (ranges: Int, buffers: Int, bytes: UInt64) { remoteFiles.keptReads }
     package var adoptedNodes: [NodeRecord] { maintenance.adoptedNodes(node) }
     package var contentAtRisk: [ContentHealth] { surveyor.contentAtRisk(node) }
-    package var partialFaults: [PartialFault] { node.partialFaults }
+    package var partialFaults: [PartialFault] { node.partialFaults(for: nil) }
+    package var timeline: [TimelineEntry] { node.timeline.entries }
     package var corruptionMark: UInt64 { surveyor.corruptionMark(node) }
     package var lastCollection: CollectionOutcome? { maintenance.lastCollection }
     package var journaledVolumes: [FilesystemID] { volumes.journaledVolumes }

@@ -62,7 +62,8 @@ enum WaitReport {
 
     /// What a request waits for, and the faults that may be why.
     static func waitingFor(_ record: RequestRecord, _ node: NodeServices, _ mover: ContentMover) -> String {
-        ([firstWait(of: record, node, mover)] + node.partialFaults.prefix(3).map(\.condition)).joined(separator: "; ")
+        let faults = node.partialFaults(for: filesystem(of: record.kind, node).flatMap { node.group(of: $0) })
+        return ([firstWait(of: record, node, mover)] + faults.prefix(3).map(\.condition)).joined(separator: "; ")
     }
 
     /// The first of a request's steps that have begun and not ended.

@@ -93,6 +93,7 @@ extension Rebalancer {
 
     private func change(_ id: GroupID, voters: [NodeID], learners: [NodeID], _ node: inout NodeServices) {
         guard id == .catalog || node.groupHost.catalogChecks.hasPassed(node.groups.with(id) { $0.catalogCheck } ?? 0) else { return }
+        if let old = node.raft.configuration(of: id)?.voters, old != voters { node.recordMove(of: id, from: old, to: voters) }
         node.submit(.changeMembership(RaftConfiguration(voters: voters, learners: learners)), to: id)
     }
 

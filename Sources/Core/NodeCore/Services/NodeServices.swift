@@ -27,6 +27,7 @@ struct NodeServices {
     /// The catalog's nodes, copied when they change.
     var directory = OrderedTable<NodeID, NodeRecord>()
     var routes = PeerRoutes()
+    var timeline = Timeline()
     /// The nodes whose disks are stalled, by id; possibly this one.
     var stalledNodes: [NodeID] = []
     var isDiskStalled: Bool { stalledNodes.contains(settings.id) }

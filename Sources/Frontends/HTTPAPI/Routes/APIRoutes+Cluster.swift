@@ -84,6 +84,7 @@ extension APIRoutes {
                 outage.filesystem != nil && catalog.filesystem(of: outage.group).map { request.principal.allows($0, write: false) } != true
             }
         }
+        if !request.principal.isAdmin { status.timeline.removeAll(where: \.kind.isOfGroups) }
         return .json(NodeReport(status, process: Int(getpid())))
     }
 
@@ -149,7 +150,7 @@ extension NodeReport {
             node: status.node, region: status.region, cluster: status.clusterName, version: status.version, state: status.state,
             process: process, uptimeSeconds: status.uptime.inMilliseconds / 1_000, dataDirectory: status.dataDirectory,
             endpoints: status.endpoints.map { Endpoint(name: $0.name, address: $0.address) }, groups: status.groups)
-        (outages, content, partialFaults) = (status.outages, status.content, status.partialFaults)
+        (outages, content, partialFaults, timeline) = (status.outages, status.content, status.partialFaults, status.timeline)
         featureLevel = UInt64(status.featureLevel.rawValue)
         supportedFeatureLevel = UInt64(status.supportedFeatureLevel.rawValue)
         certificateExpiry = status.certificateExpiry

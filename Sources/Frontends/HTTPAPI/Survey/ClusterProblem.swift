@@ -31,7 +31,6 @@ struct ClusterProblem: Sendable, JSONEncodable {
         found += survey.nodes.flatMap { [ofState($0), ofDisk($0)].compactMap { $0 } }
         found += survey.nodes.flatMap(ofCertificates)
         found += faults.compactMap(ofFault) + ofPartialFaults(survey)
-
         found += survey.filesystems.compactMap { ofFilesystem($0, survey.group(of: $0), survey.outage(of: $0.group)) }
         found += survey.filesystems.compactMap { record in survey.content(of: record.id).flatMap { ofContent($0, of: record) } }
         let versions = Set(survey.nodes.compactMap { $0.report?.version }).sorted()
@@ -102,10 +101,10 @@ struct ClusterProblem: Sendable, JSONEncodable {
 
     /// The links of one node share a line.
     private static func ofPartialFaults(_ survey: ClusterSurvey) -> [ClusterProblem] {
-        let all = Set(survey.status.partialFaults + survey.nodes.flatMap { $0.report?.partialFaults ?? [] })
+        let all = survey.partialFaults
         return survey.nodes.flatMap { node in
             [PartialFault.Kind.stalledDisk, .cutLink].compactMap { kind -> ClusterProblem? in
-                let faults = all.filter { $0.kind == kind && $0.node == node.record.name }.sorted { $0.condition < $1.condition }
+                let faults = all.filter { $0.kind == kind && $0.node == node.record.name }
                 guard let first = faults.first else { return nil }
                 let more = faults.count > 1 ? "; \(faults.count - 1) more of its links \(faults.count == 2 ? "is" : "are") cut" : ""
                 return ClusterProblem(

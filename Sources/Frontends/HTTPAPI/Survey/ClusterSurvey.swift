@@ -30,6 +30,8 @@ struct ClusterSurvey: Sendable {
     let nodes: [Node]
     /// The file systems that the caller may see, newest first.
     let filesystems: [FilesystemRecord]
+    /// Newest first. Only admins see elections and moves, which name file systems.
+    let timeline: [TimelineEntry]
     private let upNodes: Set<NodeID>
     private let respondingNodes: Set<NodeID>
     private let outages: [GroupID: Outage]
@@ -45,6 +47,7 @@ struct ClusterSurvey: Sendable {
                 isSkipped: skipped.contains(record.id))
         }
         filesystems = catalog.filesystems(of: nil, in: nil).filter { principal.allows($0, write: false) }
+        timeline = [TimelineEntry](merging: reports.map(\.timeline)).filter { principal.isAdmin || !$0.kind.isOfGroups }
         upNodes = Set(nodes.filter(\.isUp).map(\.record.id))
         respondingNodes = Set(reports.map(\.node))
         outages = Dictionary((status.outages + reports.flatMap(\.outages)).map { ($0.group, $0) }) { first, other in
@@ -74,6 +77,10 @@ struct ClusterSurvey: Sendable {
     /// In the order in which their first nodes joined.
     var regions: [RegionID] {
         nodes.reduce(into: []) { if !$0.contains($1.record.region) { $0.append($1.record.region) } }
+    }
+
+    var partialFaults: [PartialFault] {
+        Set(status.partialFaults + nodes.flatMap { $0.report?.partialFaults ?? [] }).sorted { $0.condition < $1.condition }
     }
 
     var catalogGroup: GroupSurvey { group(.catalog, voters: catalog.catalogPlan?.voters.map(\.node) ?? []) }

@@ -26,6 +26,8 @@ enum DashboardSchemas {
             "problems": {"type": "array", "items": {"type": "object", "properties": {
                 "severity": {"type": "string", "enum": ["critical", "warning"]}, "message": {"type": "string"}, "hint": {"type": "string"},
                 "node": {"type": ["integer", "null"]}, "filesystem": {"type": ["string", "null"]}}}},
+            "partial_faults": {"type": "array", "items": {"$ref": "#/components/schemas/PartialFault"}},
+            "timeline": {"type": "array", "items": {"$ref": "#/components/schemas/TimelineEntry"}},
             "faults": {"type": ["array", "null"], "items": {"$ref": "#/components/schemas/Fault"}}}},
         "Usage": {"type": "object", "properties": {"filesystems": {"type": "array", "items": {"type": "object", "properties": {
             "id": {"type": "string"}, "bytes": {"type": ["integer", "null"]}, "files": {"type": ["integer", "null"]},

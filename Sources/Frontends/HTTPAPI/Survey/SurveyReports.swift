@@ -43,6 +43,8 @@ struct ClusterReport: JSONEncodable {
                 $0.field("bytes", groups.reduce(UInt64(0)) { $0 &+ ($1.newest?.bytes ?? 0) })
             }
             writer.field("problems", ClusterProblem.all(in: survey, faults: faults ?? []))
+            writer.field("partial_faults", survey.partialFaults)
+            writer.field("timeline", survey.timeline)
             guard let faults else { return writer.field("faults", JSON.null) }
             writer.objects("faults", faults) { fault, writer in
                 writer.field("kind", fault.kind.rawValue)
