@@ -162,6 +162,57 @@ extension TestCluster {
         #expect(changes(1, pending: false) == [true] && !detector.isStalled)
     }
 
+    @Test func theVotesOfVolumesSpreadWhileSessionsKeepTheirChanges() throws {
+        let cluster = try start()
+        let volumes = try (0..<12).map { try cluster.create(.volume, "v\($0)", region: "a", on: 0) }
+        try #require(cluster.run(for: .seconds(30)) { cluster.isSettled })
+        let sessions = try volumes.map { try cluster.open($0, on: 0) }
+        for session in sessions { try cluster.put(content, as: "f", session, on: 0) }
+        for _ in 0..<2 { _ = cluster.join("a") }
+        cluster.run(for: .seconds(50))
+        for session in sessions { _ = try cluster.perform(.commit(CommitOptions()), session, on: 0) }
+        func leaders() -> [Int] { volumes.compactMap { cluster.leader(of: $0) } }
+        let spread = leaders()
+        #expect(Set(spread) == [0, 3, 4])
+        cluster.run(for: .seconds(60))
+        #expect(leaders() == spread)
+        #expect(cluster.hosts.flatMap { $0.state.timeline }.contains { $0.kind == .move && $0.message.hasSuffix("from node1 to node4.") })
+        for volume in volumes { #expect(try cluster.read("f", try cluster.open(volume, on: 4), on: 4) == content) }
+    }
+
+    @Test func theTimelineKeepsEachFaultOnce() throws {
+        let cluster = try start()
+        _ = try volume(stored: [], cluster)
+        for isStalled in [true, false, true, false] {
+            cluster.post(.diskStalled(isStalled), to: 0, after: .zero)
+            cluster.run(for: .seconds(8))
+        }
+        cluster.cutLink(1, 2)
+        cluster.cut = { _, _ in false }
+        cluster.connect(1, to: 2, after: .zero)
+        cluster.connect(2, to: 1, after: .zero)
+        cluster.run(for: .seconds(3))
+        cluster.fail(2)
+        cluster.run(for: .seconds(30))
+        let entries = [TimelineEntry](merging: cluster.hosts.prefix(2).map { $0.state.timeline })
+        let stall = ["The disk of node1 stalled.", "The disk of node1 recovered."]
+        let link = ["node2 lost its connection to node3.", "node2 regained its connection to node3."]
+        #expect(
+            entries.reversed().filter { !$0.kind.isOfGroups }.map(\.message) == stall + stall + link + ["node3 went down or was cut off."])
+        #expect(entries.contains { $0.kind == .election && $0.message.contains("volume 'v'") })
+    }
+
+    @Test func electionsDoNotDisplaceFaults() {
+        var timeline = Timeline()
+        timeline.add(.fault, "", "a", " failed", at: WallTime(nanoseconds: 0))
+        for number in 0..<3_000 as Range<Int64> {
+            timeline.add(.election, "a leads ", "v\(number)", isCounted: true, at: WallTime(nanoseconds: number * 100_000_000))
+        }
+        let merged = [TimelineEntry](merging: [timeline.entries])
+        #expect(timeline.entries.count == 31 && merged.count == 21)
+        #expect(merged.first?.message == "a leads v2940 and 59 more." && merged.last?.message == "a failed.")
+    }
+
     @Test func networkFileSystemsSpreadToNewNodesAndThenStay() throws {
         let cluster = try start(["a": 3])
         let shares = try (0..<12).map { try cluster.create(.nfs, "s\($0)", region: "a", on: 0) }

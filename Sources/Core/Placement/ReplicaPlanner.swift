@@ -86,18 +86,25 @@ package struct ReplicaPlanner {
             purpose: purpose, home: home, voters: voters.sorted().map(replica), learners: learners(besides: voters, admitted).map(replica))
     }
 
-    /// The plans that bring a network file system one voter closer to the plan that it would get if it were created now. Each is stable:
-    /// planning again keeps it. Repeating such steps therefore ends, whatever their order.
+    /// The plans that bring a file system one voter closer to those that it would get if it were created now. Each is stable: planning
+    /// again keeps it. Repeating such steps therefore ends, whatever their order.
+    ///
+    /// A volume's vote moves only to a node of its region that has a replica already, and the old voter keeps its own. Sessions, staged
+    /// changes and NFS exports need their node's replica.
     package func stepsTowardBalance(from current: ReplicaPlan) -> [(plan: ReplicaPlan, from: NodeID, to: NodeID)] {
-        func planned(keeping kept: ReplicaPlan?) -> ReplicaPlan? {
-            try? ReplicaPlanner(group: group, purpose: .nfs, policy: policy, table: table, keeping: kept).plan(home: current.home)
+        func planner(keeping kept: ReplicaPlan?, avoiding: [NodeID] = []) -> ReplicaPlanner {
+            ReplicaPlanner(
+                group: group, purpose: purpose, policy: policy, table: table, keeping: kept, avoiding: avoiding, writers: writers)
         }
-        guard let ideal = planned(keeping: nil) else { return [] }
-        return current.voters.filter { !ideal.isVoter($0.node) }.flatMap { old in
-            ideal.voters.filter { !current.isVoter($0.node) }.compactMap { new in
-                let voters = (current.voters.filter { $0 != old } + [new]).sorted { $0.node < $1.node }
-                let next = ReplicaPlan(purpose: .nfs, home: current.home, voters: voters, learners: [])
-                return planned(keeping: next) == next ? (next, old.node, new.node) : nil
+        let fresh = planner(keeping: nil, avoiding: purpose == .nfs ? [] : table.nodes.map(\.id).filter { !current.contains($0) })
+        return current.voters.flatMap { old -> [(plan: ReplicaPlan, from: NodeID, to: NodeID)] in
+            let ideal = fresh.candidates(in: old.region).prefix(current.voters.count { $0.region == old.region })
+            guard !ideal.contains(old.node) else { return [] }
+            return ideal.filter { !current.isVoter($0) }.compactMap { new in
+                let voters = current.voters.filter { $0 != old } + [replica(new)]
+                let learners = purpose == .nfs ? [] : current.learners.filter { $0.node != new } + [old]
+                let next = ReplicaPlan(purpose: purpose, home: current.home, voters: voters, learners: learners)
+                return (try? planner(keeping: next).plan(home: current.home)) == next ? (next, old.node, new) : nil
             }
         }
     }

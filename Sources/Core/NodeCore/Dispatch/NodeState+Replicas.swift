@@ -196,10 +196,9 @@ extension NodeState {
         let wanted = voters(in: record.leaderRegion)
         var preferred = wanted.isEmpty ? voters(in: record.region) : wanted
         // A move leaves the leadership with the old nodes. Choosing a voter by the group's number spreads it.
-        if record.kind == .nfs, record.planRevision > 1, record.isSettled, preferred.count == record.plan.voters.count, !preferred.isEmpty {
+        if record.planRevision > 1, record.isSettled, preferred.count == record.plan.voters.count, !preferred.isEmpty {
             preferred = [preferred[Int(record.group.rawValue % UInt64(preferred.count))]]
         }
-
         guard let known = node.groups.update(record.group, { exchange(&$0.preferredLeaders, with: preferred) }), known != preferred else {
             return
         }

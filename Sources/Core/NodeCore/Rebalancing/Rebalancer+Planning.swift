@@ -6,11 +6,11 @@ import Primitives
 // Plans replicas, once a second at the catalog's leader and at a bounded rate. A group gets a new plan if its plan names a node that is
 // lost, draining or removed, or if the nodes allow a better one, as when a region has no replica or there are too few. A group that has
 // not settled gets a new plan only if its plan has become unreachable. A healthy volume's votes move to regions that have been clearly
-// nearer for 20 s, and a healthy network file system's replicas spread to the new nodes of its region.
+// nearer for 20 s, and a healthy file system's votes spread to the new nodes of their regions.
 extension Rebalancer {
     /// The groups examined in one second.
     private static let groupsPerPass = 512
-    /// No move for balance begins while this many network file systems are moving.
+    /// No move for balance begins while this many file systems are moving.
     private static let concurrentMoves = 4
 
     mutating func planMoves(_ node: inout NodeServices) {
@@ -57,7 +57,7 @@ extension Rebalancer {
                 let count =
                     moving
                     ?? state.filesystems.values.count {
-                        $0.kind == .nfs && $0.isStored && !$0.isSettled && $0.plan.voters.allSatisfy { table.isAlive($0.node) }
+                        $0.isStored && !$0.isSettled && !$0.policy.scope.isChanging && $0.plan.voters.allSatisfy { table.isAlive($0.node) }
                     }
                 if count < Self.concurrentMoves { change(id, to: next, record.planRevision, &left, &node) }
                 moving = count + 1
@@ -87,14 +87,17 @@ extension Rebalancer {
         return next
     }
 
-    /// A network file system's plan with one replica on a node that should have it. Nil unless all nodes of its region are up, and its
-    /// content is in place. A replica does not move to a disk with less than half the free space of its own.
+    /// A file system's plan with one vote on a node that should have it. Nil unless all nodes of its regions are up, and its content is in
+    /// place. A vote does not move to a disk with less than half the free space of its own.
     private func balancedPlan(_ record: FilesystemRecord, _ table: Catalog.RegionTable, _ node: NodeServices) -> ReplicaPlan? {
-        guard record.kind == .nfs, record.isActive, record.isSettled, record.settledNodes == node.catalog.nodesRevision,
-            !node.isDiskStalled, table.nodes(in: record.plan.home).allSatisfy(\.isAlive)
+        guard record.isActive, record.isSettled, record.settledNodes == node.catalog.nodesRevision, !record.policy.scope.isChanging,
+            !node.isDiskStalled, record.plan.regions.allSatisfy({ table.nodes(in: $0).allSatisfy(\.isAlive) })
         else { return nil }
+        // A volume that still has its first plan has gained no replica to move a vote to.
+        guard record.kind == .nfs || record.planRevision > 1 else { return nil }
         func freeBytes(_ peer: NodeID) -> UInt64 { node.swim.member(peer)?.facts.freeBytes ?? 0 }
-        let planner = ReplicaPlanner(group: record.group, purpose: .nfs, policy: record.policy, table: table)
+        let planner = ReplicaPlanner(
+            group: record.group, purpose: record.plan.purpose, policy: record.policy, table: table, writers: record.writers)
         return planner.stepsTowardBalance(from: record.plan).first { freeBytes($0.to) >= freeBytes($0.from) / 2 }?.plan
     }
 
