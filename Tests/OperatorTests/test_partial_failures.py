@@ -42,6 +42,35 @@ def test_both_kinds_are_used_across_a_cut_link(tmp_path):
         wait_for(lambda: not faults(cluster))
 
 
+def test_both_kinds_are_written_while_an_injected_stall_lasts(tmp_path):
+    source = tmp_path / "source"
+    source.write_bytes(os.urandom(1 << 20))
+    with running_cluster(tmp_path / "cluster", regions=[NEAR], nodes_per_region=3) as cluster:
+        name, healthy = f"{NEAR}-1", cluster.nodes[1]["endpoints"]["http"]
+        for kind in ("volume", "nfs"):
+            cluster.cli(kind, "create", kind)
+        cluster.cli("fault", "stall", name)
+        for kind in ("volume", "nfs"):
+            cluster.cli(kind, "put", kind, source, "/file", "--endpoint", healthy, "--token-file", cluster.directory / "admin-token")
+        wait_for(lambda: faults(cluster) == {("stalled_disk", name, None, None)})
+        cluster.cli("fault", "heal")
+        wait_for(lambda: not faults(cluster))
+        with httpx.Client(base_url=f"http://{healthy}", headers={"authorization": f"Bearer {cluster.token}"}, trust_env=False) as api:
+            expected = [f"The disk of {name} recovered.", f"The disk of {name} stalled."]
+            wait_for(lambda: [text for each in api.get("/v1/cluster").json()["timeline"] if "disk" in (text := each["message"])] == expected)
+        # A stalled node must still stop when it is asked to.
+        cluster.cli("fault", "stall", name)
+        assert "killed" not in cluster.cli("down").stderr
+
+
+def test_heal_succeeds_after_a_long_pause(tmp_path):
+    with running_cluster(tmp_path / "cluster", regions=[NEAR]) as cluster:
+        cluster.cli("fault", "pause", f"{NEAR}-1")
+        # After a pause of over 5 s, a node refuses changes for a moment.
+        time.sleep(7)
+        cluster.cli("fault", "heal")
+
+
 def run(*command):
     subprocess.run(command, check=True, timeout=60)
 

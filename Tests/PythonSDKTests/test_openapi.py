@@ -52,6 +52,8 @@ def tour_cluster(api, cluster):
     api("POST", "/gossip/keys/reload")
     api("POST", "/recovery", content=struct.pack(">I", 1), headers=BINARY)
     api("PUT", "/faults/links", content=(cluster.directory / "links.xdr").read_bytes(), headers=BINARY)
+    api("PUT", "/faults/disk")
+    api("DELETE", "/faults/disk")
     api("POST", "/map", json={"links": [{"regions": pair, "rtt_ms": 2} for pair in itertools.combinations(REGIONS, 2)]})
     # Only the first request of a connection can upgrade it.
     api("GET", "/operations", headers={"connection": "close"}, expect=426)

@@ -124,6 +124,11 @@ extension APIClient {
         return Array(try await exchange(call).1.readableBytesView)
     }
 
+    /// Local clusters only.
+    package func stallDisk(_ isStalled: Bool) async throws(FileFailure) {
+        _ = try await exchange(Call(isStalled ? .PUT : .DELETE, "/v1/faults/disk", object: "disk", isRepeatable: true))
+    }
+
     /// Local clusters only: `rules` are link rules in XDR.
     package func putLinkRules(_ rules: [UInt8]) async throws(FileFailure) {
         var call = Call(.PUT, "/v1/faults/links", object: "link rules", isRepeatable: true)

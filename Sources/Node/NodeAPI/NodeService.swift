@@ -55,6 +55,8 @@ package protocol NodeService: SessionServer, VolumeUsageService {
     /// Replaces the rules by which this node's links are delayed, limited or cut (a local cluster only).
     /// The bytes are a `Transport.LinkRules` in XDR.
     func applyLinkRules(_ encoded: [UInt8]) async throws(FileFailure)
+    /// Makes this node's syncs hang, or lets them finish (a local cluster only).
+    func stallDisk(_ isStalled: Bool) async throws(FileFailure)
     /// Performs a `NodeCore.RecoveryStep`, and returns the node's `RecoveryReport`. Both are in XDR.
     func recover(_ step: [UInt8]) async throws(FileFailure) -> [UInt8]
     /// The result of a survey that began at most `maxAge` ago, or of any that is still valid. Begins one if necessary.
@@ -72,6 +74,10 @@ extension NodeService {
     package var eventLoop: (any EventLoop)? { nil }
     package var catalogFailure: FileFailure? { nil }
     package var audit: AuditLog? { nil }
+
+    package func stallDisk(_ isStalled: Bool) async throws(FileFailure) {
+        throw FileFailure(.notSupported, operation: "stall", object: "disk", cause: "the node has none")
+    }
 
     package func recover(_ step: [UInt8]) async throws(FileFailure) -> [UInt8] {
         throw FileFailure(.notSupported, operation: "recover", object: "node", cause: "it holds no replicas")

@@ -173,6 +173,8 @@ extension LiveNode: NodeService {
         }
     }
 
+    package func stallDisk(_ isStalled: Bool) async throws(FileFailure) { watchdog.gate.isClosed = isStalled }
+
     package func gossipKeys(reloading: Bool) async throws(FileFailure) -> [UInt8] {
         if reloading {
             do {

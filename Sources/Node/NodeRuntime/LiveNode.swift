@@ -94,8 +94,7 @@ package final class LiveNode: Sendable {
         loop = parts.loop
         data = parts.data
         receiver = parts.receiver
-        watchdog = DiskWatchdog(directory: config.dataDirectory)
-
+        watchdog = DiskWatchdog(directory: config.dataDirectory, gate: parts.syncGate)
         let bucket = BucketMaintenance(config: config, store: parts.data.store, loop: parts.loop, logger: logger)
         self.bucket = bucket
         storageSampler = BlockingSampler<StorageSample>(label: "atoll.statistics", timeoutMilliseconds: 500) {
@@ -216,6 +215,7 @@ package final class LiveNode: Sendable {
 
     /// Stops at once: what is durable stays, what waits is told.
     package func shutdown() async {
+        watchdog.gate.isClosed = false
         life.withLock { $0.state = "draining" }
         waiters.failAll(
             FileFailure(
@@ -234,7 +234,6 @@ package final class LiveNode: Sendable {
         await audit?.close()
         maintenance.stop()
         watchdog.stop()
-
         log.close()
         do throws(StorageError) { try data.store.close() } catch {
             logger.warning("the chunk store did not close", metadata: ["error": "\(error)"])

@@ -20,6 +20,7 @@ struct NodeParts {
     let group: MultiThreadedEventLoopGroup
     let directory: DataDirectory
     let log: WriteAheadLog
+    let syncGate: SyncGate
     let network: PeerNetwork
     let gossip: GossipSocket
     let shaper: LinkShaper
@@ -51,10 +52,12 @@ struct NodeParts {
         options.readCache = try ReadCache(config.dataDirectory + "/read-cache", capacity: config.limits.readCacheBytes)
         options.touchSpan = config.limits.touchSpan
         if let objects { try BucketMaintenance.configure(&options, config, objects: objects, directory: directory.store) }
-        let store = try ChunkStore(directory.chunks, options: options)
+        let syncGate = SyncGate()
+        let system = POSIXFileSystem(gate: syncGate)
+        let store = try ChunkStore(directory.chunks, options: options, system: system)
         try BucketMaintenance.requireOwnPrefix(store)
-        let snapshotStore = try SnapshotStore(directory.snapshots)
-        let (log, recovered) = try WriteAheadLog.open(directory.log, identity: identity)
+        let snapshotStore = try SnapshotStore(directory.snapshots, system: system)
+        let (log, recovered) = try WriteAheadLog.open(directory.log, identity: identity, system: system)
         var restored = try restore(recovered, snapshotStore)
         restored.fenced = try directory.fencedNodes()
         let peerDirectories = try directory.peerDirectories()
@@ -104,9 +107,9 @@ struct NodeParts {
         let syncs = SyncExchange(network: network, post: post)
         let receiver = PeerReceiver(data: data, snapshots: snapshots, syncs: syncs, logger: logger, post: post)
         return NodeParts(
-            clock: clock, group: group, directory: directory, log: log, network: network, gossip: gossip, shaper: shaper, loop: loop,
-            data: data,
-            snapshots: snapshots, syncs: syncs, receiver: receiver, peerDirectories: peerDirectories)
+            clock: clock, group: group, directory: directory, log: log, syncGate: syncGate, network: network, gossip: gossip,
+            shaper: shaper,
+            loop: loop, data: data, snapshots: snapshots, syncs: syncs, receiver: receiver, peerDirectories: peerDirectories)
     }
 
     /// The settings of the node's core, without its introduction.

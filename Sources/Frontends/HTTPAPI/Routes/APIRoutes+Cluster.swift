@@ -124,22 +124,38 @@ extension APIRoutes {
     var faults: [APIRoute] {
         let service = service
         let isAllowed = configuration.allowFaults
+        // In network namespaces a router shapes the links, so the nodes accept no link rules.
+        let isLocal = isAllowed || configuration.faults != nil
+        @Sendable func refusal(_ operation: String, _ object: String) -> FileFailure {
+            FileFailure(
+                .notPermitted, operation: operation, object: object, cause: "this node's configuration does not allow faults",
+                hint: "faults are for local clusters, started by `atoll up`")
+        }
+        @Sendable func stallDisk(_ isStalled: Bool) async throws -> Response {
+            guard isLocal else { throw refusal("stall", "disk") }
+            try await service.stallDisk(isStalled)
+            return Response(status: .noContent)
+        }
         return [
+            APIRoute(
+                method: .put, path: "/v1/faults/disk", name: "stallDisk", about: "Makes this node's syncs hang. Local clusters only.",
+                access: .admin, gives: .none, status: 204
+            ) { _ in try await stallDisk(true) },
+            APIRoute(
+                method: .delete, path: "/v1/faults/disk", name: "resumeDisk", about: "Lets this node's syncs finish. Local clusters only.",
+                access: .admin, gives: .none, status: 204
+            ) { _ in try await stallDisk(false) },
             APIRoute(
                 method: .put, path: "/v1/faults/links", name: "putLinkRules",
                 about:
                     "Replaces the XDR-encoded rules that delay, throttle or cut this node's links. Local clusters only.",
                 access: .admin, takes: .bytes, gives: .none, status: 204
             ) { request in
-                guard isAllowed else {
-                    throw FileFailure(
-                        .notPermitted, operation: "set", object: "link rules", cause: "this node's configuration does not allow faults",
-                        hint: "faults are for local clusters, started by `atoll up`")
-                }
+                guard isAllowed else { throw refusal("set", "link rules") }
                 let body = try await request.body(limit: 4 << 20)
                 try await service.applyLinkRules(Array(body.readableBytesView))
                 return Response(status: .noContent)
-            }
+            },
         ]
     }
 }

@@ -2,6 +2,7 @@ import Dispatch
 import Glibc
 import NodeCore
 import Primitives
+import Storage
 import Synchronization
 
 /// Detects a stalled disk by syncing one byte of an unlinked file in the data directory. An idle node writes nothing.
@@ -21,12 +22,14 @@ final class DiskWatchdog: Sendable {
         var file: Int32 = -1
     }
 
+    /// Holds up the probe like every other sync.
+    let gate: SyncGate
     private let directory: String
     private let state = Mutex(State())
     /// Blocks for as long as the disk does.
     private let probes = DispatchQueue(label: "atoll.disk-probe")
 
-    init(directory: String) { self.directory = directory }
+    init(directory: String, gate: SyncGate) { (self.directory, self.gate) = (directory, gate) }
 
     var isStalled: Bool { state.withLock { $0.detector.isStalled } }
 
@@ -40,7 +43,6 @@ final class DiskWatchdog: Sendable {
         }
         // This creates the file now. A process that is killed during a stall could not unlink it.
         probes.async { [self] in probe() }
-
     }
 
     func stop() {
@@ -55,7 +57,7 @@ final class DiskWatchdog: Sendable {
             let hasAdvanced = exchange(&state.completedLogWrites, with: activity.completedLogWrites) != activity.completedLogWrites
             let hasChanged = state.detector.tick(isProbePending: state.isProbePending, hasLogAdvanced: hasAdvanced)
             // A log that advances has shown that the disk works.
-            if !state.isProbePending, state.detector.isStalled || activity.isBusy && !hasAdvanced {
+            if !state.isProbePending, state.detector.isStalled || gate.isClosed || activity.isBusy && !hasAdvanced {
                 state.isProbePending = true
                 probes.async { [self] in probe() }
             }
@@ -74,6 +76,7 @@ final class DiskWatchdog: Sendable {
                 unlink(name)
             }
         }
+        gate.pass()
         if file >= 0, pwrite(file, "1", 1, 0) == 1 { fdatasync(file) }
         state.withLock { ($0.file, $0.isProbePending) = (file, false) }
     }

@@ -4,9 +4,13 @@ import Synchronization
 
 /// The file system of this machine, by its system calls.
 package struct POSIXFileSystem: FileSystem {
+    private let gate: SyncGate?
+
+    package init(gate: SyncGate? = nil) { self.gate = gate }
+
     package var databaseSystem: String? { nil }
 
-    package func open(_ path: String, _ mode: FileMode) throws(StorageError) -> any OpenFile { try POSIXFile(path, mode) }
+    package func open(_ path: String, _ mode: FileMode) throws(StorageError) -> any OpenFile { try POSIXFile(path, mode, gate) }
 
     package func makeDirectory(_ path: String) throws(StorageError) {
         guard mkdir(path, 0o750) == 0 || errno == EEXIST else { throw SystemCall.error("make directory", path, errno) }
@@ -59,10 +63,11 @@ private final class POSIXFile: OpenFile {
     private let path: String
     private let descriptor: Int32
     private let access: Int32
+    private let gate: SyncGate?
     /// The same file with O_DIRECT, once that was wanted; negative where the file system does not take it.
     private let direct = Mutex<Int32?>(nil)
 
-    init(_ path: String, _ mode: FileMode) throws(StorageError) {
+    init(_ path: String, _ mode: FileMode, _ gate: SyncGate?) throws(StorageError) {
         let flags: Int32 =
             switch mode {
             case .read: O_RDONLY | O_CLOEXEC
@@ -72,6 +77,7 @@ private final class POSIXFile: OpenFile {
         descriptor = Glibc.open(path, flags, 0o640)
         guard descriptor >= 0 else { throw SystemCall.error("open", path, errno) }
         self.path = path
+        self.gate = gate
         access = flags & O_ACCMODE
     }
 
@@ -147,6 +153,7 @@ private final class POSIXFile: OpenFile {
     }
 
     func sync() throws(StorageError) {
+        gate?.pass()
         while fdatasync(descriptor) != 0 {
             guard errno == EINTR else { throw SystemCall.error("fdatasync", path, errno) }
         }

@@ -63,13 +63,14 @@ package enum LinkFaults {
         try await set(faults, file, directory, operation)
     }
 
-    /// Resumes paused nodes and clears all link faults.
+    /// Resumes paused nodes and stalled disks, and clears all link faults.
     package static func heal(_ directory: ClusterDirectory, _ operation: String) async throws {
         let file = try ClusterFile.require(directory, operation)
         try await requireToken(file, directory, operation)
         for node in file.nodes {
             if let process = directory.process(of: node), process.state == .paused { process.signal(SIGCONT) }
         }
+        _ = await notify(file, directory) { try await $0.stallDisk(false) }
         try await set([], file, directory, operation)
     }
 
@@ -101,19 +102,30 @@ package enum LinkFaults {
         try LocalFiles.write(JSONWriter.text { writer in writer.object { $0.field("faults", faults) } } + "\n", to: directory.faults)
         try LocalFiles.write(bytes, to: directory.linkRules)
         guard file.network == .loopback else { return try LiveNetwork.reload(directory, operation) }
-        let told = await ClusterNodes(file, directory).ask { client in try await client.putLinkRules(bytes) }
-        let names = told.map(\.node.name)
-        let missed = file.nodes.filter { node in
-            !names.contains(node.name) && directory.state(of: node) != .gone
-        }
+        let missed = await notify(file, directory) { try await $0.putLinkRules(bytes) }
         guard missed.isEmpty else {
             let isPaused = missed.allSatisfy { directory.state(of: $0) == .paused }
             throw CommandFailure(
                 operation, missed.map(\.name).joined(separator: ", "),
                 isPaused
                     ? "paused, so not notified; the other nodes have the new rules"
-                    : "no response within 2 s; the other nodes have the new rules",
+                    : "no response within 4 s; the other nodes have the new rules",
                 hint: "run `atoll fault \(isPaused ? "resume" : "restart") \(missed[0].name)`, then repeat the command")
+        }
+    }
+
+    /// Returns the nodes that exist and did not accept the change. A node refuses changes for 2 s after a long pause, so this retries.
+    private static func notify(
+        _ file: ClusterFile, _ directory: ClusterDirectory, _ change: @escaping @Sendable (APIClient) async throws -> Void
+    ) async -> [ClusterFile.Node] {
+        let end = ContinuousClock.now + .seconds(4)
+        var missed = file.nodes
+        while true {
+            let accepted = await ClusterNodes(file, directory).ask(missed, change).map(\.node.name)
+            missed.removeAll { accepted.contains($0.name) || directory.state(of: $0) == .gone }
+            guard missed.contains(where: { directory.state(of: $0) == .running }), ContinuousClock.now < end,
+                (try? await Task.sleep(for: .milliseconds(200))) != nil
+            else { return missed }
         }
     }
 }

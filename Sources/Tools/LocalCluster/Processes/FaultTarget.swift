@@ -1,3 +1,4 @@
+import APIClient
 import Console
 import Foundation
 
@@ -28,6 +29,15 @@ package struct FaultTarget {
             throw CommandFailure(operation, node.name, "it is not running", hint: "start it with `atoll fault restart \(node.name)`")
         }
         return process
+    }
+
+    /// The stall lasts until `atoll fault heal`, or until the node stops.
+    package func stallDisk(_ operation: String) async throws {
+        _ = try running(operation)
+        guard try await ClusterNodes(file, directory).ask(for: operation, [node], { try await $0.stallDisk(true) }).isEmpty else { return }
+        throw CommandFailure(
+            operation, node.name, "it did not confirm within 2 s; it may be paused, or run an older version",
+            hint: "run `atoll fault restart \(node.name)`, then repeat the command")
     }
 
     /// Stops the node if it is running, starts it, and waits until it is ready.

@@ -6,16 +6,17 @@ import LocalCluster
 struct Fault: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "fault",
-        abstract: "Inject and clear link and node faults in the local cluster.",
+        abstract: "Inject and clear link, node and disk faults in the local cluster.",
         discussion: """
             Examples:
               atoll fault isolate us-east-1
               atoll fault partition eu-west-1 ap-northeast-1
+              atoll fault stall us-east-1-1
               atoll fault heal
             """,
         subcommands: [
             FaultPartition.self, FaultIsolate.self, FaultSlow.self, FaultHeal.self, FaultKill.self, FaultRestart.self, FaultPause.self,
-            FaultResume.self,
+            FaultResume.self, FaultStall.self,
         ])
 
     fileprivate static func inject(_ fault: LinkFaults.Fault, _ cluster: ClusterOptions, _ operation: String) async throws {
@@ -65,10 +66,10 @@ struct FaultSlow: AsyncParsableCommand {
 
 struct FaultHeal: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "heal", abstract: "Clear all link faults and resume paused nodes.")
+        commandName: "heal", abstract: "Clear all link faults and resume paused nodes and stalled disks.")
     @OptionGroup var cluster: ClusterOptions
     func run() async throws {
         try await LinkFaults.heal(ClusterDirectory(cluster.dataDirectory), "fault heal")
-        Terminal.line("All link faults cleared.")
+        Terminal.line("All link faults cleared. Paused nodes and stalled disks resume.")
     }
 }

@@ -58,3 +58,14 @@ struct FaultResume: AsyncParsableCommand {
         Terminal.line("\(target.node.name) resumed.")
     }
 }
+
+struct FaultStall: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(commandName: "stall", abstract: "Stall a node's disk: its syncs hang.")
+    @Argument(help: "Node name or id.") var node: String
+    @OptionGroup var cluster: ClusterOptions
+    func run() async throws {
+        let target = try FaultTarget(node, ClusterDirectory(cluster.dataDirectory), "fault stall")
+        try await target.stallDisk("fault stall")
+        Terminal.line("The disk of \(target.node.name) is stalled; the cluster notices in about 5 s. Run `atoll fault heal` to clear it.")
+    }
+}
