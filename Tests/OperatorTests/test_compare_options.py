@@ -63,6 +63,10 @@ class Option(NamedTuple):
     group: str = "main"
 
 
+def cuts_link(run):
+    return "cut-link" in {record["fault"] for record in run.report["faults"]["records"]}
+
+
 def fault_seconds(run):
     return {round(record["mending_s"] - record["broken_s"]) for record in run.report["faults"]["records"]}
 
@@ -102,6 +106,7 @@ OPTIONS = {
     "--map-region": Option("here=south", {"trace", "replay"}, lambda run: {row["region"] for row in run.rows("job")} >= {"south"}),
     "--no-faults": Option("", ALL - {"bill"}, lambda run: not run.rows("faults")),
     "--fault-seconds": Option("2", {"workload", "both", "trace", "simulated", "replay"}, lambda run: fault_seconds(run) == {2}, "faults"),
+    "--cut-link": Option("", {"workload", "both", "trace", "simulated", "replay"}, cuts_link, "faults"),
     "--modelled-client": Option("", ALL - {"command", "bill"}, lambda run: run.report["client"] == "modelled-nfs"),
     # Options that select a mode.
     "--live": Option("", LIVE - {"both"}, lambda run: not is_simulated(run)),

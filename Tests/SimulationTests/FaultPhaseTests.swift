@@ -7,12 +7,13 @@ import Workloads
 
 /// A comparison that breaks its simulated cluster: what the contract says of each kind, in figures.
 @Suite struct FaultPhaseTests {
-    static func report(_ regions: [String], nodes: Int = 1, seed: UInt64 = 3) async throws -> ComparisonReport {
+    static func report(_ regions: [String], nodes: Int = 1, seed: UInt64 = 3, faults: FaultOptions? = nil) async throws -> ComparisonReport
+    {
         let map = try SettingsLibrary.map("aws").restricted(to: regions)
         var workload = try SettingsLibrary.workload("shared-cache")
         workload.repetitions = 1
         var options = ComparisonOptions(workloads: [workload], map: map, primary: RegionID(regions[0]), nonce: seed)
-        options.faults = FaultOptions(duration: .seconds(8))
+        options.faults = faults ?? FaultOptions(duration: .seconds(8))
         var world = SimulatedWorld.Options(map: map, seed: seed, costs: .none, version: "test")
         for region in map.regions { world.nodesPerRegion[region.id] = nodes }
         return try await SimulatedComparison(options: options, world: world).run { _ in }
@@ -55,6 +56,17 @@ import Workloads
         #expect(report.row("faults", "nfs", "eu-west-1", "primary-lost-write", "warm")?.unavailableMs ?? 0 > 7_000)
         #expect(report.verdict.sentences.contains { $0.hasPrefix("The primary region, us-east-1, was lost for 8.00 s") })
         #expect(try ComparisonReport(json: report.json()) == report)
+    }
+
+    @Test func bothKindsGoOnAcrossACutLink() async throws {
+        let (regions, faults) = (["us-east-1", "eu-west-1", "ap-northeast-1"], FaultOptions(duration: .seconds(20), cutsLink: true))
+        let records = try #require(try await Self.report(regions, faults: faults).faults?.records)
+        #expect(records.map(\.fault) == ["cut-link", "partition", "primary-lost"] && records[0].region == "ap-northeast-1")
+        for kind in ["nfs", "volume"] {
+            let writer = try #require(records[0].client(kind, "ap-northeast-1", "write"))
+            #expect(writer.succeededMeanwhile > 3 && (2_000...12_000).contains(writer.longestStallMs ?? 0), "\(writer)")
+        }
+        await #expect(throws: ComparisonError.self) { try await Self.report(Array(regions.prefix(2)), faults: faults) }
     }
 
     @Test func theSameSeedGivesTheSameFaults() async throws {

@@ -7,6 +7,8 @@ package enum FaultKind: String, Sendable, Hashable, CaseIterable, Codable {
     case partition
     /// All nodes of the primary region are killed at once, and started again.
     case primaryLost = "primary-lost"
+    /// The link between the primary region and another is cut. Both still reach the others.
+    case cutLink = "cut-link"
 
     package func operation(_ job: FaultProbe.Job) -> WorkloadOperation {
         switch (self, job) {
@@ -14,6 +16,8 @@ package enum FaultKind: String, Sendable, Hashable, CaseIterable, Codable {
         case (.partition, .write): .partitionWrite
         case (.primaryLost, .read): .primaryLostRead
         case (.primaryLost, .write): .primaryLostWrite
+        case (.cutLink, .read): .cutLinkRead
+        case (.cutLink, .write): .cutLinkWrite
         }
     }
 

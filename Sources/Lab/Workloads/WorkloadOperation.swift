@@ -41,6 +41,8 @@ package enum WorkloadOperation: String, Sendable, Hashable, CaseIterable {
     case partitionWrite = "partition-write"
     case primaryLostRead = "primary-lost-read"
     case primaryLostWrite = "primary-lost-write"
+    case cutLinkRead = "cut-link-read"
+    case cutLinkWrite = "cut-link-write"
 
     /// What is done on a file system of that kind; nil where that kind does not offer it.
     package func meaning(on kind: FilesystemKind) -> String? {
@@ -99,8 +101,8 @@ package enum WorkloadOperation: String, Sendable, Hashable, CaseIterable {
         case (.setattr, _): "change the attributes of one file by path"
         case (.unlock, .nfs): "release a lock"
         case (.unlock, .volume): nil
-        case (.partitionRead, _), (.primaryLostRead, _): FaultKind.readMeaning(kind)
-        case (.partitionWrite, _), (.primaryLostWrite, _): FaultKind.writeMeaning(kind)
+        case (.partitionRead, _), (.primaryLostRead, _), (.cutLinkRead, _): FaultKind.readMeaning(kind)
+        case (.partitionWrite, _), (.primaryLostWrite, _), (.cutLinkWrite, _): FaultKind.writeMeaning(kind)
         }
     }
 
@@ -111,7 +113,7 @@ package enum WorkloadOperation: String, Sendable, Hashable, CaseIterable {
     package var mayBeMixed: Bool {
         switch self {
         case .putFile, .commitAll, .open, .acquireLock, .tryCommit, .read, .write, .sync, .close, .missing, .setattr, .unlock,
-            .makeDirectory, .copyRange, .partitionRead, .partitionWrite, .primaryLostRead, .primaryLostWrite:
+            .makeDirectory, .copyRange, .partitionRead, .partitionWrite, .primaryLostRead, .primaryLostWrite, .cutLinkRead, .cutLinkWrite:
             false
         default: true
         }
@@ -132,7 +134,9 @@ package enum WorkloadOperation: String, Sendable, Hashable, CaseIterable {
     /// Whether its time is that of waiting for others, or of faults: no count of round trips explains it.
     package var isContended: Bool {
         switch self {
-        case .contendedUpdate, .acquireLock, .tryCommit, .partitionRead, .partitionWrite, .primaryLostRead, .primaryLostWrite: true
+        case .contendedUpdate, .acquireLock, .tryCommit, .partitionRead, .partitionWrite, .primaryLostRead, .primaryLostWrite, .cutLinkRead,
+            .cutLinkWrite:
+            true
         default: false
         }
     }

@@ -62,6 +62,9 @@ package struct ComparisonRunner: Sendable {
         let started = clock.now()
         let cluster = try await client.describe()
         let regions = try regions(of: cluster)
+        guard regions.count >= 3 || options.faults?.cutsLink != true else {
+            throw ComparisonError("--cut-link needs three regions; with fewer, a cut link is the partition that every run has")
+        }
         let sets = try findInputs()
         var filesystems: [FilesystemID] = []
         var gathered = Gathered()

@@ -10,7 +10,9 @@ package struct FaultOptions: Sendable {
     /// Before each, and after it at least.
     package var lead: Duration = .milliseconds(1_500)
     package var settle: Duration = .seconds(4)
-    package init(duration: Duration = .seconds(10)) { self.duration = duration }
+    /// Whether a cut link comes before the other faults. It needs three regions.
+    package var cutsLink: Bool
+    package init(duration: Duration = .seconds(10), cutsLink: Bool = false) { (self.duration, self.cutsLink) = (duration, cutsLink) }
 }
 
 /// After everything else has been measured: clients in every region read and write small files on both
@@ -45,8 +47,8 @@ struct FaultPhase: Sendable {
 
     private var plans: [FaultPlan] {
         guard let cutOff else { return [] }
-        return [(FaultKind.partition, cutOff), (.primaryLost, primary)].map {
-            FaultPlan(kind: $0, region: $1, lead: options.lead, duration: options.duration)
+        return ((options.cutsLink ? [(FaultKind.cutLink, cutOff)] : []) + [(.partition, cutOff), (.primaryLost, primary)]).map {
+            FaultPlan(kind: $0, region: $1, primary: primary, lead: options.lead, duration: options.duration)
         }
     }
 
@@ -57,7 +59,7 @@ struct FaultPhase: Sendable {
             return outcome
         }
         do {
-            progress("isolating a region, then stopping the primary region")
+            progress((options.cutsLink ? "cutting a link, " : "") + "isolating a region, then stopping the primary region")
             try await prepare()
             var written: [[FaultProof.File]] = filesystems.map { _ in [] }
             for plan in plans {

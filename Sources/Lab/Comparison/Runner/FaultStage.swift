@@ -6,13 +6,15 @@ package import Workloads
 package struct FaultPlan: Hashable, Sendable {
     package var kind: FaultKind
     package var region: RegionID
+    package var primary: RegionID
     /// Time before it, in which all is well.
     package var lead: Duration
     /// How long it lasts, until mending begins.
     package var duration: Duration
-    package init(kind: FaultKind, region: RegionID, lead: Duration, duration: Duration) {
+    package init(kind: FaultKind, region: RegionID, primary: RegionID, lead: Duration, duration: Duration) {
         self.kind = kind
         self.region = region
+        self.primary = primary
         self.lead = lead
         self.duration = duration
     }
@@ -22,6 +24,7 @@ package struct FaultPlan: Hashable, Sendable {
         switch kind {
         case .partition: "\(region) is cut off from all other regions"
         case .primaryLost: "all nodes of \(region), the primary region, are killed"
+        case .cutLink: "the link between \(region) and \(primary) is cut"
         }
     }
 }
@@ -50,7 +53,8 @@ package protocol FaultStage: Sendable {
 
 /// Breaks and mends a cluster that runs.
 package protocol FaultInjector: Sendable {
-    func cutOff(_ region: RegionID) async throws
+    /// From `other`, or from all regions if that is nil.
+    func cutOff(_ region: RegionID, from other: RegionID?) async throws
     /// Ends all nodes of a region at once, without a chance to tidy up.
     func lose(_ region: RegionID) async throws
     /// Takes back whatever it has done; harmless where that is nothing.
@@ -85,7 +89,7 @@ struct LiveFaultStage: FaultStage {
         let injector = injector
         let mending = await Task { try await injector.mend() }.result
         marks.mended = clock.now()
-        if case .success = mending { note(plan.kind == .partition ? "healed" : "nodes restarted") }
+        if case .success = mending { note(plan.kind == .primaryLost ? "nodes restarted" : "healed") }
         let results = await work
         if case .failure(let error) = mending { throw Unmended(cause: "\(error)") }
         // Whoever is interrupted while breaking something fails for that reason.
@@ -96,7 +100,8 @@ struct LiveFaultStage: FaultStage {
 
     private func breakIt(_ plan: FaultPlan) async throws {
         switch plan.kind {
-        case .partition: try await injector.cutOff(plan.region)
+        case .partition: try await injector.cutOff(plan.region, from: nil)
+        case .cutLink: try await injector.cutOff(plan.region, from: plan.primary)
         case .primaryLost: try await injector.lose(plan.region)
         }
     }
@@ -115,11 +120,12 @@ extension SimulatedWorld: FaultStage {
     package func run(_ cells: [Cell], under plan: FaultPlan, note: @escaping @Sendable (String) -> Void) async throws -> (
         results: [CellResult], marks: FaultMarks
     ) {
-        let (those, others) = nodes(in: plan.region)
+        let (those, rest) = nodes(in: plan.region)
+        let others = plan.kind == .cutLink ? nodes(in: plan.primary).those : rest
         var breaks: [Fault] = []
         var mends: [Fault] = []
         switch plan.kind {
-        case .partition:
+        case .partition, .cutLink:
             breaks = [.cut(from: those, to: others), .cut(from: others, to: those)]
             mends = [.uncut(from: those, to: others), .uncut(from: others, to: those)]
         case .primaryLost:

@@ -6,9 +6,13 @@ extension FaultsSection.Record {
         return switch fault {
         case "partition": "region \(region) cut off from all others for \(held)"
         case "primary-lost": "primary region \(region) lost: all its nodes killed, then restarted after \(held)"
+        case "cut-link": "link between \(region) and the primary region cut for \(held)"
         default: "\(fault) of \(region) for \(held)"
         }
     }
+
+    /// What happened to `region`.
+    fileprivate var regionState: String { ["partition": "cut off", "cut-link": "behind the cut"][fault] ?? "lost" }
 
     /// What one kind did: one sentence for reads, one for writes.
     package func words(_ kind: String) -> String {
@@ -80,7 +84,7 @@ extension FaultsSection {
         guard let (record, client, guess) = missed.max(by: { gap($0.1, $0.2) < gap($1.1, $1.2) }) else { return out }
         out.append(
             "largest error: \(client.operation)s of the \(client.kind == "nfs" ? "network file system" : "volume") from \(client.region) "
-                + "with \(record.region) \(record.fault == "partition" ? "cut off" : "lost"), simulated \(Self.cell(guess)), measured "
+                + "with \(record.region) \(record.regionState), simulated \(Self.cell(guess)), measured "
                 + "\(Self.cell(client)). A call that finishes just before its timeout causes no downtime; one that times out causes "
                 + "seconds. Recovery took \(Figure.duration((record.mendedS - record.mendingS) * 1_000)) on the cluster and is instant in the simulator."
         )
@@ -132,7 +136,7 @@ extension FaultsSection {
         for kind in ["NFS", "volume"] { for operation in ["reads", "writes"] { columns.append(("\(kind) \(operation)", .right)) } }
         var table = TextTable(columns)
         for region in regions {
-            var cells = [region == record.region ? "\(region) (\(record.fault == "partition" ? "cut off" : "lost"))" : region]
+            var cells = [region == record.region ? "\(region) (\(record.regionState))" : region]
             for kind in ["nfs", "volume"] {
                 for operation in ["read", "write"] {
                     let client = record.client(kind, region, operation)

@@ -58,7 +58,7 @@ package struct FaultsSection: Codable, Sendable, Equatable {
 
     /// One fault. Times are seconds from the moment at which its clients began.
     package struct Record: Codable, Sendable, Equatable {
-        /// `partition` or `primary-lost`.
+        /// `cut-link`, `partition` or `primary-lost`.
         package var fault: String
         package var region: String
         /// `live` or `simulated`.

@@ -17,7 +17,7 @@ package struct CompareOptionRules {
     private static let clusterOptions = [
         "--env", "--record", "--endpoint", "--data-dir", "--token-file", "--workspace", "--keep", "--seconds",
     ]
-    private static let workloadOptions = ["--both", "--record", "--nfs", "--volume", "--fault-seconds", "--modelled-client"]
+    private static let workloadOptions = ["--both", "--record", "--nfs", "--volume", "--fault-seconds", "--cut-link", "--modelled-client"]
 
     private let values: [String: String]
     private let sweeps: [String]
@@ -55,17 +55,18 @@ package struct CompareOptionRules {
         let (isSimulated, hasCommand) = (has("--simulated"), has(Self.command))
         if let name = first(of: Self.billOptions) { return "\(name) needs --writes, such as --writes us-east-1=20GB/day" }
         if !isSimulated, let name = first(of: Self.simulatorOptions) { return "\(name) needs --simulated" }
+        let faultOption = first(of: ["--fault-seconds", "--cut-link"])
         let rules: [(isBroken: Bool, message: String)] = [
             (["--live", "--simulated", "--both"].count(where: has) > 1, "--live, --simulated and --both exclude each other"),
-            (has("--fault-seconds") && has("--no-faults"), "--fault-seconds and --no-faults exclude each other"),
+            (faultOption != nil && has("--no-faults"), "\(faultOption ?? "") and --no-faults exclude each other"),
             (has("--runs") && !hasCommand, "--runs needs a command after --; a workload's file sets its own repetitions"),
             (isSimulated && (has("--nfs") || has("--volume")), "--nfs and --volume name file systems of a running cluster"),
             (has("--map-region") && !has("--trace"), "--map-region \(values["--map-region"] ?? "") needs --trace"),
             (has("--both") && has("--map"), "--both simulates the cluster's own map; use --map with --live or --simulated"),
             (has("--advise") && has("--workload"), "--advise takes no --workload; describe the load with --clients and --write-size"),
             (
-                has("--endpoint") && has("--fault-seconds"),
-                "--fault-seconds needs a local cluster; faults are never injected through --endpoint"
+                faultOption != nil && has("--endpoint"),
+                "\(faultOption ?? "") needs a local cluster; faults are never injected through --endpoint"
             ),
             (
                 isSimulated && hasCommand,
@@ -91,7 +92,7 @@ package struct CompareOptionRules {
             (["--trace"], !advises, "a comparison; remove --advise"),
             (["--primary"], !advises, "a comparison; --advise chooses the home region itself"),
             (["--input"], runsWorkloads || hasCommand, "workloads or a command"),
-            (["--fault-seconds"], !advises && !has("--sweep"), "a run with faults; a sweep and --advise have none"),
+            (["--fault-seconds", "--cut-link"], !advises && !has("--sweep"), "a run with faults; a sweep and --advise have none"),
         ]
         for use in uses where !use.isUsed {
             if let name = first(of: use.options) { return "\(name) needs \(use.needs)" }

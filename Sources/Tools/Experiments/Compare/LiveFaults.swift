@@ -37,9 +37,9 @@ final class LiveFaults: FaultInjector {
         return nil
     }
 
-    func cutOff(_ region: RegionID) async throws {
+    func cutOff(_ region: RegionID, from other: RegionID?) async throws {
         broken.withLock { $0.links = true }
-        let fault = LinkFaults.Fault(kind: "isolate", places: [region.name])
+        let fault = LinkFaults.Fault(kind: other == nil ? "isolate" : "partition", places: [region, other].compactMap { $0?.name })
         try await LinkFaults.set(try LinkFaults.read(directory) + [fault], file, directory, operation)
     }
 

@@ -73,6 +73,8 @@ struct Compare: AsyncParsableCommand {
     var seconds: Int?
     @Option(name: .customLong("fault-seconds"), help: "Duration of each fault, 1 to 60 s (default 10).")
     var faultSeconds: Int?
+    @Flag(help: "Before the other faults, cut only the link between the primary region and the farthest one. Needs three regions.")
+    var cutLink = false
     @Flag(
         name: .customLong("no-faults"),
         help: """
@@ -112,7 +114,7 @@ struct Compare: AsyncParsableCommand {
         ]
         let flags = [
             "--live": live, "--simulated": simulated, "--both": both, "--no-faults": noFaults, "--keep": keep,
-            "--modelled-client": modelledClient, "--advise": planning.advise,
+            "--modelled-client": modelledClient, "--advise": planning.advise, "--cut-link": cutLink,
         ]
         if let mistake = CompareOptionRules(values: values, flags: flags, sweeps: planning.sweep).mistake { throw ValidationError(mistake) }
     }
@@ -126,7 +128,7 @@ struct Compare: AsyncParsableCommand {
         let workloads = WorkloadSelection(names: workload, trace: trace, regionMoves: mapRegion, hasCommand: !command.isEmpty)
         var job = ComparisonJob(
             workloads: workloads, output: ComparisonOutput(folder: report, printsJSON: output.json, verbose: verbose), input: input,
-            primary: primary, map: map, faults: noFaults ? nil : FaultOptions(duration: .seconds(faultSeconds ?? 10)))
+            primary: primary, map: map, faults: noFaults ? nil : FaultOptions(duration: .seconds(faultSeconds ?? 10), cutsLink: cutLink))
         job.usesModelledClient = modelledClient
         return job
     }
