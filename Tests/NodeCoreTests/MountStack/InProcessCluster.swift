@@ -78,6 +78,9 @@ final class InProcessCluster: @unchecked Sendable {
         }
     }
 
+    /// The next probe of a session never returns. Guarded by `lock`.
+    var freezesNextProbe = false
+
     var deaths: Int { lock.withLock { deathCount } }
 
     func stop() { lock.withLock { isStopped = true } }
@@ -335,7 +338,12 @@ final class InProcessCluster: @unchecked Sendable {
         }
 
         func status(of session: SessionID, within: Duration) async throws(FileFailure) -> FileValue {
-            try await perform(.sessionStatus, session: session, payload: nil, within: within).outcome.value
+            // A probe has a connection of its own, which `breakOff` leaves alone.
+            if cluster.lock.withLock({ exchange(&cluster.freezesNextProbe, with: false) }) {
+                try? await Task.sleep(for: .seconds(3_600))
+                throw InProcessCluster.unreachable
+            }
+            return try await perform(.sessionStatus, session: session, payload: nil, within: within).outcome.value
         }
 
         func isReady(within: Duration) async -> Bool { cluster.paused { $0.hosts[index].isUp && $0.hosts[index].state.knowsCatalog } }

@@ -53,6 +53,37 @@ import Testing
         }
     }
 
+    @Test(.timeLimit(.minutes(1))) func aFailoverEndsTheProbeOfAFrozenNode() async throws {
+        try await run { cluster, mount in
+            let link = mount.endpoint.link
+            cluster.paused { _ in cluster.freezesNextProbe = true }
+            async let liveness = mount.endpoint.isAlive(link)
+            while cluster.paused({ _ in cluster.freezesNextProbe }) { try await Task.sleep(for: .milliseconds(1)) }
+            mount.endpoint.lose(link, for: mount.endpoint.nodes.candidates.last)
+            #expect(await liveness == .isSilent)
+        }
+    }
+
+    /// After another client's commit, nothing else makes the checkpoint begin anew.
+    @Test func aFailoverTakesFewRequestsAfterManyCommits() async throws {
+        try await run { cluster, mount in
+            let other = TestMount(try await cluster.endpoint())
+            try await other.put([1], as: "other")
+            try await other.commit()
+            await other.endpoint.end()
+            for number in 0..<200 {
+                try await mount.put([1], as: "file\(number)")
+                try await mount.commit()
+            }
+            let parts = mount.endpoint.state.withLock { $0.volume.checkpoint?.count }
+            #expect(try #require(parts) < 150)
+            cluster.injectOnce(.deathAfterExecution) { $0.name == "commit" }
+            try await mount.put(large, as: "last")
+            let version = try await mount.commit().version
+            #expect(cluster.deaths == 1 && cluster.state(atLeast: version).statistics.files == 202)
+        }
+    }
+
     /// The node executes one step of a write and its commit, and dies before it replies.
     @Test(arguments: ["make", "write", "flush", "close", "rename", "commit", "resume"])
     func aLostReplyTakesEffectOnce(step: String) async throws {

@@ -17,7 +17,7 @@ extension SessionEndpoint {
     /// The session is asked about itself: that costs no way to another node.
     func isAlive(_ link: Link, within limit: Duration = .seconds(4)) async -> Liveness {
         do throws(FileFailure) {
-            let value = try await link.node.status(of: link.session, within: limit)
+            let value = try await probe(link, within: limit)
             state.withLock { state in
                 guard state.link.generation == link.generation else { return }
                 state.noteContact()
@@ -36,6 +36,20 @@ extension SessionEndpoint {
             if error.has(.otherToken) { return .hasOtherToken }
             if [.stale, .notFound, .permissionDenied].contains(error.code) { state.withLock { $0.volume.stopCaching() } }
             return [.unavailable, .timedOut].contains(error.code) ? .isSilent : .serves
+        }
+    }
+
+    /// `lose` ends the probe, so that a call which waits for it goes on with the successor at once.
+    private func probe(_ link: Link, within limit: Duration) async throws(FileFailure) -> FileValue {
+        let work = Task { try await link.node.status(of: link.session, within: limit) }
+        let number = state.withLock { state in
+            state.next += 1
+            state.calls[state.next - 1] = { @Sendable in work.cancel() }
+            return state.next - 1
+        }
+        defer { state.withLock { $0.calls[number] = nil } }
+        do { return try await withTaskCancellationHandler(operation: { try await work.value }, onCancel: { work.cancel() }) } catch {
+            throw error as? FileFailure ?? Self.cancelled(.sessionStatus)
         }
     }
 

@@ -29,8 +29,9 @@ struct CheckpointSummary: Sendable {
     var chain = Digest.zero
     var parts: UInt32 = 0
     var bytes = 0
-    /// Their size when the chain began, and that time.
+    /// Their size and number when the chain began, and that time.
     var firstBytes = 0
+    var firstParts: UInt32 = 0
     var began: Instant
     /// False if a part needs a seal, and the volume had no key for it yet.
     var isSealed = true
@@ -68,7 +69,7 @@ struct Checkpoint: Sendable {
         (summary.base, summary.generations, summary.commit) = (volume.base, volume.published.generationCount, commit)
         (summary.chain, summary.parts) = (chain, kept + UInt32(parts.count))
         summary.bytes += parts.reduce(0) { $0 + $1.count }
-        if previous == nil { summary.firstBytes = summary.bytes }
+        if previous == nil { (summary.firstBytes, summary.firstParts) = (summary.bytes, summary.parts) }
 
         if volume.pinned == nil {
             for piece in volume.staged.tree.pieces(beyond: volume.base) { append(.staged, piece) }

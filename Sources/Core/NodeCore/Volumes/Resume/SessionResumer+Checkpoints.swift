@@ -65,6 +65,8 @@ extension SessionResumer {
 
     private static func needsNewChain(_ volume: VolumeSession, _ resume: ResumeState, _ files: FilesMachine, _ node: NodeServices) -> Bool {
         guard let confirmed = resume.confirmed, !resume.isAdopted else { return true }
+        // A failover takes a round trip for each part, and each commit adds two small ones.
+        if confirmed.parts - confirmed.firstParts > max(128, confirmed.bytes >> 14) { return true }
         // The client may or may not have taken over a checkpoint that it did not confirm.
         return resume.offered != nil || confirmed.bytes > 2 * confirmed.firstBytes + (1 << 20)
             || isOutdated(confirmed, volume, resume, files, node)
