@@ -1,4 +1,4 @@
-# A simulated connection takes up to 13 s to find that its link is cut. Each fault lasts much longer than the gaps that are allowed.
+# A simulated connection takes up to 6 s to find that its link is cut. Each fault lasts much longer than the gaps that are allowed.
 schema: 1
 name: cut-link
 title: One link is cut, and messages go through the third region
@@ -18,5 +18,5 @@ faults:
 expect:
   recovery_max_s: 60
   gaps:
-    - {work: nfs, regions: [us-east-1, eu-west-1, ap-northeast-1], max_s: 20}
-    - {work: commit, regions: [us-east-1, eu-west-1, ap-northeast-1], max_s: 20}
+    - {work: nfs, regions: [us-east-1, eu-west-1, ap-northeast-1], max_s: 15}
+    - {work: commit, regions: [us-east-1, eu-west-1, ap-northeast-1], max_s: 15}

@@ -1,4 +1,5 @@
 import Catalog
+import FileAPI
 import NodeCore
 import Primitives
 
@@ -147,7 +148,13 @@ struct ClusterRun {
             world.operations = Operations(lastLoss: world.now + (lastLoss?.inNanoseconds ?? 0), losesDisks: lastLoss != nil)
             world.after(0, .operate)
         }
+        // A new file system's leadership first moves to its home region.
+        if scenario.expectations.isSteady { _ = run("load", for: .seconds(10)) }
+        let before = world.hosts.map { scenario.expectations.isSteady ? $0.state.timeline : [] }
         _ = run("load", for: scenario.duration)
+        guard scenario.expectations.isSteady else { return }
+        let changes = zip(world.hosts, before).flatMap { host, known in host.state.timeline.filter { !known.contains($0) } }
+        if let first = changes.first { world.violate(.expectation, "under load alone: \(first.message)") }
     }
 
     private mutating func heal() {

@@ -8,6 +8,7 @@ package enum Fault: Hashable, Sendable {
     /// No packet of `from` reaches `to`.
     case cut(from: [Int], to: [Int])
     case uncut(from: [Int], to: [Int])
+    case closePorts(Int, isClosed: Bool)
     /// The process, or with `isSudden` the whole machine.
     case crash(Int, isSudden: Bool)
     case restart(Int)
@@ -75,6 +76,7 @@ extension Fault {
         case .cut(let from, let to): .cut(from: rest(from), to: rest(to))
         case .uncut(let from, let to): .uncut(from: rest(from), to: rest(to))
         case .crash(Self.leader, let isSudden): .crash(node, isSudden: isSudden)
+        case .closePorts(Self.leader, let isClosed): .closePorts(node, isClosed: isClosed)
         case .restart(Self.leader): .restart(node)
         case .pause(Self.leader, let span): .pause(node, nanoseconds: span)
         case .stallDisk(Self.leader, let span): .stallDisk(node, nanoseconds: span)
@@ -131,6 +133,7 @@ extension World {
             if from.count + to.count == hosts.count { noteLost(from.count < to.count ? from : to) }
             setCuts(from, to, by: 1)
         case .uncut(let from, let to): setCuts(from, to, by: -1)
+        case .closePorts(let node, let isClosed): hosts[node].hasClosedPorts = isClosed
         case .crash(let node, let isSudden): crash(node, isSudden: isSudden)
         case .restart(let node): restart(node)
         case .pause(let node, let span): hosts[node].pausedUntil = max(hosts[node].pausedUntil, now + span)
@@ -213,6 +216,7 @@ extension World {
                 upgrade(node, .bridge)
             }
             raiseLevel(node)
+            hosts[node].hasClosedPorts = false
             hosts[node].disk.stalledUntil = 0
             hosts[node].disk.slowness = 1
             hosts[node].disk.isFull = false
@@ -246,6 +250,7 @@ extension World {
         return switch fault {
         case .cut(let from, let to): "traffic from \(names(from)) to \(names(to)) is dropped"
         case .uncut(let from, let to): "\(names(from)) reach \(names(to)) again"
+        case .closePorts(let node, let isClosed): "the ports of \(name(node)) \(isClosed ? "are closed" : "are open again")"
         case .crash(let node, let isSudden): "\(name(node)) \(isSudden ? "loses power" : "is killed")"
         case .restart(let node): "\(name(node)) starts"
         case .pause(let node, let span): "\(name(node)) is paused for \(seconds(span))"

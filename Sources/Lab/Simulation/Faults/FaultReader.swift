@@ -23,7 +23,7 @@ struct FaultReader {
         ("isolate", ["for_s"]), ("mute", ["for_s"]), ("deafen", ["for_s"]), ("partition", ["for_s"]), ("one_way", ["for_s"]),
         ("crash", ["for_s", "sudden"]), ("pause", ["for_s"]), ("starve", ["for_s"]), ("stall_disk", ["for_s"]),
         ("slow_disk", ["for_s", "factor"]), ("full_disk", ["for_s"]), ("fail_sync", []), ("decay", ["chunks", "what"]),
-        ("replace_disk", []),
+        ("replace_disk", []), ("close_ports", ["for_s"]),
         ("step_clock", ["for_s", "by_s"]), ("drift_clock", ["for_s", "ppm"]), ("shift", ["for_s", "by_ms"]),
         ("lossy", ["for_s", "percent"]), ("leave", []), ("upgrade", ["for_s", "wire", "poisoned"]), ("join", []),
     ]
@@ -31,6 +31,7 @@ struct FaultReader {
     /// They may happen to `leader:NAME`.
     static let ofLeaders = [
         "isolate", "mute", "deafen", "crash", "pause", "stall_disk", "slow_disk", "full_disk", "fail_sync", "step_clock", "drift_clock",
+        "close_ports",
     ]
     static var words: [String] { keys.map(\.word) }
     /// Membership alone has processes and a network.
@@ -153,6 +154,10 @@ struct FaultReader {
             let (a, b) = try pair(value)
             try add(.cut(from: a, to: b), .uncut(from: a, to: b))
             if word == "partition" { try add(.cut(from: b, to: a), .uncut(from: b, to: a)) }
+        case "close_ports":
+            for node in try places(value, of: word, at: at) {
+                try add(.closePorts(node, isClosed: true), .closePorts(node, isClosed: false))
+            }
         case "crash":
             let isSudden = try table["sudden"]?.flag() ?? true
             for node in try places(value, of: word, at: at) { try add(.crash(node, isSudden: isSudden), .restart(node)) }

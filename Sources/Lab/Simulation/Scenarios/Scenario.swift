@@ -55,6 +55,8 @@ package struct Scenario: Sendable {
         /// Checks that came to no verdict, at most: what was not checked is not taken for right.
         package var undecidedMax: UInt64 = 0
         package var gaps: [Gap] = []
+        /// Whether no node may report a fault, an election or a move during the load.
+        package var isSteady = false
         package init() {}
 
         /// For how long clients of some regions may try one kind of work in vain.

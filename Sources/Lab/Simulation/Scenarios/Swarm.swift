@@ -5,7 +5,12 @@ package import Workloads
 /// many features are off, so that those that are on get their chance.
 extension Scenario {
     /// One world in four runs the storage's own code. `storage` says so for all of them, or for none.
+    /// One in twenty checks liveness during a fault (`PartialFaultWorld`).
     package static func swarm(_ map: RegionMap, seed: UInt64, storage: WorldOptions.StorageKind? = nil) -> Scenario {
+        if seed % 20 == 13, var scenario = PartialFaultWorld.draw(map, seed: seed) {
+            if storage == .real { scenario.options.storage = .real }
+            return scenario
+        }
         var swarm = SwarmDraw(map, seed: seed)
         var scenario = swarm.draw()
         // By a generator of its own: what else a seed draws does not depend on it.

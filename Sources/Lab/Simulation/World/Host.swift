@@ -39,6 +39,8 @@ final class Host {
     /// Since when, in nanoseconds.
     var leftOutAt: Int64 = 0
     var isCutOff = false
+    /// A firewall drops its incoming connections and datagrams. The connections that it dials work.
+    var hasClosedPorts = false
     /// A place of its disk that has decayed, which the next start reads.
     var rotten: (part: RottenPart, place: RottenPlace)?
     /// When it last crashed or was cut off.

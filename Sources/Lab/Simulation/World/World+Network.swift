@@ -24,8 +24,8 @@ extension World {
 
     /// No packet gets through in that direction.
     func isCut(_ from: Int, _ to: Int) -> Bool { cuts[from * hosts.count + to] > 0 }
-    /// A connection needs both ways.
-    func isOpenPath(_ a: Int, _ b: Int) -> Bool { !isCut(a, b) && !isCut(b, a) }
+    /// Whether `a` can have a connection to `b`, which needs both directions.
+    func isOpenPath(_ a: Int, _ b: Int) -> Bool { !isCut(a, b) && !isCut(b, a) && !hosts[b].hasClosedPorts }
 
     // MARK: Messages
 
@@ -84,7 +84,7 @@ extension World {
         handle(.message(from: hosts[from].id, message, attachment: payload), on: to)
     }
 
-    /// TCP tries again, ever later, until somebody closes the connection (pings that are not answered).
+    /// TCP tries again until an unanswered ping closes the connection, which takes the transport 3 to 6 s.
     mutating func retransmit(_ from: Int, _ to: Int, _ epoch: UInt32, _ attempt: Int) {
         let place = link(from, to)
         guard connections[place].epoch == epoch, connections[place].state == .open, let since = connections[place].stalledSince else {
@@ -95,10 +95,10 @@ extension World {
             connections[place].stalled = []
             connections[place].stalledSince = nil
             for item in waiting { transmit(from, to, bytes: item.bytes, isBulk: item.isBulk, item.action) }
-        } else if now - since > 2_000_000_000 + Int64(chance.below(8_000)) * 1_000_000 {
+        } else if now - since > 3_000_000_000 + Int64(chance.below(3_000)) * 1_000_000 {
             lose(from, to)
         } else {
-            after(200_000_000 << Int64(min(attempt, 4)), .retransmit(from: from, to: to, epoch: epoch, attempt: attempt + 1))
+            after(200_000_000 << Int64(min(attempt, 2)), .retransmit(from: from, to: to, epoch: epoch, attempt: attempt + 1))
         }
     }
 
@@ -180,7 +180,7 @@ extension World {
         statistics.datagrams += 1
         let path = pathIndex(from, to)
         linkBytes[path] += UInt64(packet.value.encodedBytes + GossipMeter.overhead)
-        guard !isCut(from, to) else { return }
+        guard !isCut(from, to), !hosts[to].hasClosedPorts else { return }
         let loss = paths[path].loss(weather)
         if loss > 0, chance.below(10_000) < loss { return }
         let copies = weather.duplication > 0 && chance.below(10_000) < weather.duplication ? 2 : 1
@@ -223,7 +223,7 @@ extension World {
 
     mutating func answerSync(_ token: SyncToken, _ payload: SyncPayload, _ node: Int) {
         guard let (asker, life, id) = hosts[node].syncs.removeValue(forKey: token) else { return }
-        guard isOpenPath(node, asker) else { return after(5_000_000_000, .event(node: asker, life: life, .syncFailed(id))) }
+        guard isOpenPath(asker, node) else { return after(5_000_000_000, .event(node: asker, life: life, .syncFailed(id))) }
         after(paths[pathIndex(node, asker)].travel(weather, &chance), .event(node: asker, life: life, .syncReply(id, payload)))
     }
 }
@@ -264,7 +264,7 @@ extension World {
 
     mutating func answerJoin(_ token: SyncToken, _ reply: JoinReply, _ node: Int) {
         guard let (asker, life) = hosts[node].joins.removeValue(forKey: token) else { return }
-        guard isOpenPath(node, asker) else { return after(5_000_000_000, .event(node: asker, life: life, .joinReply(nil))) }
+        guard isOpenPath(asker, node) else { return after(5_000_000_000, .event(node: asker, life: life, .joinReply(nil))) }
         after(paths[pathIndex(node, asker)].travel(weather, &chance), .event(node: asker, life: life, .joinReply(reply)))
     }
 }
