@@ -56,8 +56,11 @@ def test_both_kinds_are_written_while_an_injected_stall_lasts(tmp_path):
         cluster.cli("fault", "heal")
         wait_for(lambda: not faults(cluster))
         with httpx.Client(base_url=f"http://{healthy}", headers={"authorization": f"Bearer {cluster.token}"}, trust_env=False) as api:
-            expected = [f"The disk of {name} recovered.", f"The disk of {name} stalled."]
-            wait_for(lambda: [text for each in api.get("/v1/cluster").json()["timeline"] if "disk" in (text := each["message"])] == expected)
+
+            def messages():
+                return [each["message"] for each in api.get("/v1/cluster").json()["timeline"] if "disk" in each["message"]]
+
+            wait_for(lambda: messages() == [f"The disk of {name} recovered.", f"The disk of {name} stalled."])
         # A stalled node must still stop when it is asked to.
         cluster.cli("fault", "stall", name)
         assert "killed" not in cluster.cli("down").stderr
