@@ -72,6 +72,11 @@ package struct MultiRaft: Sendable {
 
     package func lastIndex(of group: GroupID) -> UInt64? { slot(of: group).map { states[$0].log.lastIndex } }
 
+    /// The highest commit index that the present leader has announced; nil without a leader.
+    package func leaderCommit(of group: GroupID) -> UInt64? {
+        slot(of: group).flatMap { states[$0].leader == nil ? nil : states[$0].follow.leaderCommit }
+    }
+
     /// Cheaper than `status` for the question asked most often.
     package func leader(of group: GroupID) -> NodeID? { slot(of: group).flatMap { states[$0].leader } }
 

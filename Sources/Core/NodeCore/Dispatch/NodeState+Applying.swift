@@ -128,6 +128,7 @@ extension NodeState {
 
     /// `isReplaced`: a snapshot has replaced the state, so the individual changes are unknown.
     private mutating func afterApplying(_ id: GroupID, isReplaced: Bool = false) {
+        ReplicaFreshness.endReplayIfCaughtUp(id, &node)
         guard let applied = node.groups.with(id, { $0.applied }) else { return }
         driveRaft(.group(id, .applied(index: applied)))
         wakeAppliedWaits(id)

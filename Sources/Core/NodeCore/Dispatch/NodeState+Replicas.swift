@@ -52,10 +52,12 @@ extension NodeState {
                 id: record.group, filesystem: record.id, machine: GroupMachine(files: record), applied: 0, configuration: configuration,
                 snapshotIndex: 0)
         }
+        let isLate = record.planRevision > 1 && !node.groupHost.hasRestored(record.group)
         let restored =
             node.groupHost.takeRestored(record.group)?.starting(from: configuration) ?? RaftRestored(initialConfiguration: configuration)
         _ = node.groups.update(record.group) {
             $0.filesystem = record.id
+            $0.lag.isReplaying = isLate
             if restored.snapshot == nil { $0.restart(from: GroupMachine(files: record), members: configuration.members) }
         }
         addToRaft(record.group, restored)
@@ -145,6 +147,7 @@ extension NodeState {
         // The first term is the group's creation.
         if role == .leader, !wasLeader, term > 1 { node.recordElection(in: id) }
         guard let leader else { return }
+        ReplicaFreshness.endReplayIfCaughtUp(id, &node)
         node.calls.leaderElected(leader, of: id, now: node.now)
     }
 

@@ -46,6 +46,9 @@ struct LagTable {
     var reports = OrderedTable<NodeID, VolumeProgress>()
     /// The members as of the applied log, each with the version at which it became one, or with that of the snapshot that lists it.
     var joinedAt = OrderedTable<NodeID, VersionID>()
+    /// The replica began empty in a group that has moved, and has not reached the leader's commit index yet. `joinedAt` cannot show that:
+    /// the old entries may list this node from an earlier membership.
+    var isReplaying = false
     /// No reader is given an older version: this one has been complete in the region, or was applied before the node restarted.
     var floor = VersionID(0)
     /// The commit index that the disk had when the node started.

@@ -60,8 +60,14 @@ enum ReplicaFreshness {
 
     /// Whether this replica has yet to apply the entry that added it. Until then it has only the beginning of the volume's history.
     private static func isNewReplica(of group: GroupID, _ node: NodeServices) -> Bool {
-        node.groups.with(group) { !$0.lag.joinedAt.contains(node.settings.id) } == true
+        node.groups.with(group) { $0.lag.isReplaying || !$0.lag.joinedAt.contains(node.settings.id) } == true
             && node.withRecord(of: group) { $0.plan.contains(node.settings.id) } == true
+    }
+
+    /// Call when the replica has applied something, or has learned of a leader.
+    static func endReplayIfCaughtUp(_ group: GroupID, _ node: inout NodeServices) {
+        guard node.groups.with(group, { $0.lag.isReplaying }) == true, let commit = node.raft.leaderCommit(of: group) else { return }
+        _ = node.groups.update(group) { if $0.applied >= max(commit, 1) { $0.lag.isReplaying = false } }
     }
 
     /// Whether the plan has dropped this replica, and it has heard from no other since the node started. It may be arbitrarily old.
