@@ -94,6 +94,10 @@ import Testing
             9_812_120,
             // A replica is removed while its writes wait for a stalled disk.
             830_574,
+            // A region is excluded and added again. Its new replica replays entries that list it as a member.
+            1_402_592, 1_404_164,
+            // A commit waits for its own replica, from which the volume is then rebuilt without it.
+            1_403_215,
         ] as [UInt64])
     func rareWorldsConverge(seed: UInt64) {
         let result = Simulation.run(.swarm(Self.map, seed: seed), seed: seed, storage: NodeStorage.maker())

@@ -103,7 +103,19 @@ extension VolumeCommitter {
                 hint: "do not commit it again; continue in a new session")
         }
         try node.waitApplied(session.group, index, Step(.applied, in: scope), &progress)
+        if node.groups[session.group]?.machine.files.map({ wasRebuilt($0.namespace.history, without: commit.version) }) == true {
+            forget(pending, session, wasApplied: true, &volumes, &node)
+            throw .refusal(
+                .unavailable, operation, "the volume was recovered from a replica that may lack this commit",
+                hint: "the changes are still staged; commit again")
+        }
         return (commit, index)
+    }
+
+    /// After a recovery, a commit's log index can belong to another entry. The versions then stop short of its own, or jump over it.
+    private static func wasRebuilt(_ history: VersionHistory, without version: VersionID) -> Bool {
+        let latest = history.latest.id.rawValue
+        return !history.contains(version) && (latest < version.rawValue || latest - version.rawValue >= NamespaceState.lostVersionGap / 2)
     }
 
     static func forget(
