@@ -124,6 +124,9 @@ static const atoll_builtin assets[] = {
     {"scenarios", "join-and-leave", (const unsigned char[]){
 #embed "../../../simulations/scenarios/join-and-leave.yaml"
     , 0}},
+    {"scenarios", "late-requests", (const unsigned char[]){
+#embed "../../../simulations/scenarios/late-requests.yaml"
+    , 0}},
     {"scenarios", "leader-deaf", (const unsigned char[]){
 #embed "../../../simulations/scenarios/leader-deaf.yaml"
     , 0}},
