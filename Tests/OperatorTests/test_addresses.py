@@ -10,6 +10,7 @@ import time
 import httpx
 import pytest
 
+import atoll as sdk
 from clusters import PLAIN_HTTP, wait_for
 from deployments import HTTP_PORT, PEER_PORT, atoll
 
@@ -139,6 +140,38 @@ def test_a_founder_returns_at_a_new_address(deploy, is_killed):
     wait_for(lambda: is_ready(second), 30)
     deployment.cli("environment", "create", "after", **through(first.address, second.address, moved.address))
     assert not any("claimed twice" in node.log for node in deployment.nodes)
+
+
+@pytest.mark.skipif(not os.access("/dev/fuse", os.W_OK), reason="needs FUSE")
+@pytest.mark.parametrize("kind", ["volume", "nfs"])
+def test_a_mount_follows_the_only_node_of_its_region_to_a_new_address(deploy, tmp_path, monkeypatch, kind):
+    monkeypatch.setenv("ATOLL_MOUNT_JOURNALS", str(tmp_path / "journals"))
+    deployment, point = start(deploy(3)), tmp_path / "mnt"
+    moved = deployment.nodes[2]
+    point.mkdir()
+    deployment.cli(kind, "create", "data", node=moved)
+    deployment.cli("mount", f"{kind}/data", point, "--on-unreachable", "fail", "--timeout", 60, node=moved)
+    try:
+        (point / "before").write_text("1")
+        moved.kill()
+        move(moved)
+        moved.start()
+        (point / "after").write_text("2")
+    finally:
+        deployment.cli("unmount", point)
+    assert [deployment.cli(kind, "get", "data", name, "-", node=moved).stdout for name in ("/before", "/after")] == ["1", "2"]
+
+
+def test_the_sdk_follows_the_only_node_of_a_volume_to_a_new_address(deploy):
+    deployment = start(deploy(3))
+    moved = deployment.nodes[2]
+    deployment.cli("volume", "create", "data", "--replicate-to", moved.region, node=moved)
+    volume = sdk.Volume.from_name("data", client=sdk.Client(moved.address, deployment.token))
+    assert volume.listdir("/") == []
+    moved.kill()
+    move(moved)
+    moved.start()
+    assert volume.listdir("/") == []
 
 
 def test_doctor_warns_about_a_network_file_system_with_two_voters(deploy):

@@ -37,7 +37,7 @@ extension MountRun {
         if found.id.kind == .volume, settings.commitEvery != 0, cluster.supportsSilentCommits {
             options.silentCommitMessage = "recovered from a mount that stopped responding (\(name.prefix(400)))"
         }
-        let nodes = RegionNodes(connection.client, region: cluster.region.name)
+        let nodes = RegionNodes(connection.client, region: cluster.region.name, endpoints: connection.endpoints)
         var (claim, start) = (ExclusiveClaim?.none, tagged)
         do {
             let left = try await leftBehind(found, options, nodes, connection)

@@ -294,6 +294,7 @@ final class InProcessCluster: @unchecked Sendable {
         let candidates: [any SessionNode]
 
         func learn(from address: String) async {}
+        func rediscover() async {}
         func shutdown() async {}
     }
 

@@ -20,20 +20,26 @@ package final class RegionNodes: SessionNodes {
 
     /// Nodes that are remembered.
     private static let limit = 64
+    private static let informantLimit = 4
 
     private struct State {
         /// The last one that served first.
         var addresses: [String]
+        /// Nodes of any region, which are only asked where this region's nodes are.
+        var informants: [String] = []
         var nodes: [String: Node] = [:]
     }
 
     package let region: String
     private let origin: APIClient
+    private let endpoints: [String]
     private let state: Mutex<State>
 
-    package init(_ origin: APIClient, region: String) {
+    /// `endpoints` are the addresses that the user has listed.
+    package init(_ origin: APIClient, region: String, endpoints: [String] = []) {
         self.origin = origin
         self.region = region
+        self.endpoints = endpoints
         state = Mutex(State(addresses: [origin.address]))
     }
 
@@ -58,13 +64,27 @@ package final class RegionNodes: SessionNodes {
     /// Takes over what a node says of its region's others. Those that are not named any more are kept behind the rest:
     /// they may come back.
     package func learn(from address: String) async {
-        let node = node(address)
-        guard let members = try? await node.probe.members() else { return }
+        if let members = try? await node(address).probe.members() { adopt(members, first: address) }
+    }
+
+    package func rediscover() async {
+        let known = state.withLock { Set($0.addresses.prefix(Self.informantLimit) + $0.informants + endpoints) }
+        await withDiscardingTaskGroup { group in
+            for address in known {
+                group.addTask { if let members = try? await self.node(address).probe.members() { self.adopt(members, first: nil) } }
+            }
+        }
+    }
+
+    private func adopt(_ members: [MemberReport], first: String?) {
         let named = Self.addresses(of: members, in: region, like: origin.address)
+        let otherRegions = Set(members.map(\.region.name)).subtracting([region]).sorted()
+        let informants = otherRegions.compactMap { Self.addresses(of: members, in: $0, like: origin.address).first }
         state.withLock { state in
             var seen: Set<String> = []
-            let all = [node.address] + named + state.addresses
+            let all = (first.map { [$0] } ?? []) + named + state.addresses
             state.addresses = Array(all.filter { seen.insert($0).inserted }.prefix(Self.limit))
+            if !informants.isEmpty { state.informants = Array(informants.prefix(Self.informantLimit)) }
         }
     }
 

@@ -106,6 +106,9 @@ extension SessionEndpoint {
         if !state.withLock({ $0.isChangingToken }) { delegate.log("the node at \(lost.node.address) no longer serves this mount") }
         var pause = Duration.milliseconds(50)
         var neighbour = neighbour
+        // In the background, so that a silent node does not delay the attempts.
+        let search = Task { [nodes] in while (try? await Task.sleep(for: .seconds(2))) != nil { await nodes.rediscover() } }
+        defer { search.cancel() }
         while state.withLock({ $0.end == nil }) {
             var others = nodes.candidates.filter { $0.address != lost.node.address }
             var present = Liveness.isSilent
@@ -122,7 +125,8 @@ extension SessionEndpoint {
             for node in present == .isSilent ? others + [lost.node] : nodes.candidates {
                 do throws(FileFailure) {
                     try await takeOver(by: node, from: lost, wasEnded: present == .hasEnded)
-                    return
+                    // What ended the session may have changed the region's nodes too.
+                    return await nodes.learn(from: node.address)
                 } catch {
                     // The file system has been deleted, or this region may no longer use it.
                     if [.notFound, .stale, .notPermitted].contains(error.code), error.has(.inOpenSession) {

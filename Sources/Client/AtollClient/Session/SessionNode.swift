@@ -31,5 +31,7 @@ package protocol SessionNodes: Sendable {
     var candidates: [any SessionNode] { get }
     /// Updates the candidates from what a node knows of its region.
     func learn(from address: String) async
+    /// Updates them from nodes of any region, because all known candidates may have been replaced or have new addresses.
+    func rediscover() async
     func shutdown() async
 }

@@ -22,7 +22,8 @@ TRANSIENT = (ServiceError, TimeoutError)
 _CONNECT_TIMEOUT_S = 3
 # Added to a request's timeout, so that the node's own error, which says what it waited for, arrives first.
 _SLACK_S = 3
-_MEMBERS_MAX_AGE_S = 60
+_MEMBERS_MAX_AGE_S = 15
+_REDISCOVERY_INTERVAL_S = 1
 
 
 @dataclass(frozen=True)
@@ -148,6 +149,17 @@ class Transport:
             except TRANSIENT as error:
                 retry.failed(node, error)
 
+    def rediscover(self) -> None:
+        """Ask a node of any region for the members once: an unreachable node may have been replaced, or have a new address."""
+        learned_at = self.nodes.learned_at
+        if learned_at is None or time.monotonic() - learned_at < _REDISCOVERY_INTERVAL_S:
+            return
+        node = self.nodes.best()
+        try:
+            self._learn(node)
+        except TRANSIENT:
+            self.nodes.failed(node)
+
     def _learn(self, node: str) -> list[Member]:
         view = self.send(node, Request("GET", "/members", "reach the cluster", timeout=2))
         if "members" not in view:
@@ -179,12 +191,15 @@ class Retry:
         self._pause = 0.02
         self._best_error: Exception | None = None
         self._refused: set[str] = set()
+        self._was_unreachable = False
 
     def next_node(self) -> str:
         learned_at = self._transport.nodes.learned_at
         # The other nodes must be known before the current one fails.
         if self._deadline is None and (learned_at is None or time.monotonic() - learned_at > _MEMBERS_MAX_AGE_S):
             self._transport.members()
+        elif self._was_unreachable:
+            self._transport.rediscover()
         return self._transport.nodes.best(self._transport.regions)
 
     def failed(self, node: str, error: Exception) -> None:
@@ -196,7 +211,8 @@ class Retry:
             self._refused.add(node)
             if all(known.address in self._refused for known in self._transport.nodes.known()):
                 raise ServiceError(str(error)) from None
-        if isinstance(error, errors.NotSentError):
+        self._was_unreachable = isinstance(error, errors.NotSentError)
+        if self._was_unreachable:
             self._transport.nodes.unreachable(node)
         # A node's own explanation is more useful than a refused connection, which also hides that the outcome is unknown.
         if self._best_error is None or not isinstance(error, errors.NotSentError):

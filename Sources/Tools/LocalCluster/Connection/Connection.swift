@@ -29,6 +29,8 @@ package struct Connection: Sendable {
     package let node: String
     /// When the command has to be over.
     package let end: ContinuousClock.Instant?
+    /// The addresses that the user has listed, if any.
+    package var endpoints: [String] = []
 
     /// `end` bounds the whole command, in place of the bounds of its requests.
     private static func open(
@@ -98,7 +100,7 @@ package struct Connection: Sendable {
     ) async throws -> Connection {
         let client = client(remote.address, remote.token, remote.address, end, operation)
         guard case .region(let region?) = choice else {
-            return Connection(client: client, region: "", directory: nil, node: remote.address, end: end)
+            return Connection(client: client, region: "", directory: nil, node: remote.address, end: end, endpoints: remote.listed)
         }
         let actual: String
         do {
@@ -112,7 +114,7 @@ package struct Connection: Sendable {
             throw CommandFailure(
                 operation, region, "\(remote.source) is in \(actual)", hint: "name a node of \(region) by \(remote.source)")
         }
-        return Connection(client: client, region: region, directory: nil, node: remote.address, end: end)
+        return Connection(client: client, region: region, directory: nil, node: remote.address, end: end, endpoints: remote.listed)
     }
 
     /// Runs `body` with a connection, and ends it.

@@ -12,6 +12,8 @@ package struct RemoteEndpoint: Sendable {
     package let token: String
     /// Where the address came from, for errors.
     let source: String
+    /// All that were given, with `address`.
+    var listed: [String] = []
 
     /// Nil where a local cluster is meant. Of several endpoints it chooses one that answers, in `region` if that is given.
     /// The choice takes at most half of the command's `limit`.
@@ -24,7 +26,7 @@ package struct RemoteEndpoint: Sendable {
             let address = try await EndpointChoice.choose(
                 among: addresses, in: region.map { EndpointChoice.Region($0, token: token) },
                 within: min(EndpointChoice.timeout, limit.map { $0 / 2 } ?? EndpointChoice.timeout))
-            return RemoteEndpoint(address: address, token: token, source: source)
+            return RemoteEndpoint(address: address, token: token, source: source, listed: addresses)
         } catch {
             var failure = CommandFailure(error, operation)
             failure.object = source
