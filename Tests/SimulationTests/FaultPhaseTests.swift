@@ -60,7 +60,9 @@ import Workloads
 
     @Test func bothKindsGoOnAcrossACutLink() async throws {
         let (regions, faults) = (["us-east-1", "eu-west-1", "ap-northeast-1"], FaultOptions(duration: .seconds(20), cutsLink: true))
-        let records = try #require(try await Self.report(regions, faults: faults).faults?.records)
+        let report = try await Self.report(regions, faults: faults)
+        let records = try #require(report.faults?.records)
+        #expect(report.verdict.sentences.contains { $0.contains("With only the link between ap-northeast-1 and the primary region cut") })
         #expect(records.map(\.fault) == ["cut-link", "partition", "primary-lost"] && records[0].region == "ap-northeast-1")
         for kind in ["nfs", "volume"] {
             let writer = try #require(records[0].client(kind, "ap-northeast-1", "write"))

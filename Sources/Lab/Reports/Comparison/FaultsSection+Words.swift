@@ -121,6 +121,17 @@ extension FaultsSection {
         let held = Figure.duration((lost.mendingS - lost.brokenS) * 1_000)
         return
             "The primary region, \(lost.region), was lost for \(held). In the other regions, NFS \(words("nfs")); volume \(words("volume"))."
+            + cutLinkSentence
+    }
+
+    private var cutLinkSentence: String {
+        guard let cut = mainRecords.first(where: { $0.fault == "cut-link" }) else { return "" }
+        func stall(_ kind: String, _ operation: String) -> String {
+            Figure.duration(cut.client(kind, cut.region, operation)?.longestStallMs)
+        }
+        return
+            " With only the \(cut.title), reads and writes there stalled for at most \(stall("nfs", "read")) and \(stall("nfs", "write")) "
+            + "on NFS, and \(stall("volume", "read")) and \(stall("volume", "write")) on the volume."
     }
 
     /// A client's downtime for a table.
