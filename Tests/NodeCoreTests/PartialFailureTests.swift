@@ -149,6 +149,7 @@ extension TestCluster {
         let leader = try #require(cluster.leader(of: share))
         cluster.post(.diskStalled(true), to: leader, after: .zero)
         #expect(!cluster.run(for: .seconds(20)) { cluster.leader(of: share) != leader })
+        #expect(cluster.hosts[1 - leader].state.outages.contains { $0.filesystem == share && $0.nodes == ["node\(leader + 1)"] })
     }
 
     @Test func aBusyDiskIsNotStalled() {

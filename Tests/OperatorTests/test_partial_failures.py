@@ -53,6 +53,10 @@ def test_both_kinds_are_written_while_an_injected_stall_lasts(tmp_path):
         for kind in ("volume", "nfs"):
             cluster.cli(kind, "put", kind, source, "/file", "--endpoint", healthy, "--token-file", cluster.directory / "admin-token")
         wait_for(lambda: faults(cluster) == {("stalled_disk", name, None, None)})
+        # A command that reaches the stalled node is served by another replica.
+        source.write_bytes(b"new")
+        cluster.cli("volume", "put", "volume", source, "/file", "--force")
+        assert cluster.cli("volume", "get", "volume", "/file", "-").stdout == "new"
         cluster.cli("fault", "heal")
         wait_for(lambda: not faults(cluster))
         with httpx.Client(base_url=f"http://{healthy}", headers={"authorization": f"Bearer {cluster.token}"}, trust_env=False) as api:

@@ -50,7 +50,8 @@ package struct Outage: Hashable, Sendable {
     package var advice: String {
         switch state {
         case .election: "if this lasts, check the nodes' logs"
-        case .waiting: "start or reconnect the missing nodes; if their data is gone for good, see `atoll node recover`"
+        case .waiting:
+            "start or reconnect the missing nodes, or check their disks; if their data is gone for good, see `atoll node recover`"
         case .founding: "start the missing nodes, and check that their peer ports are reachable"
         case .lost: "rebuild it from a surviving replica with `atoll node recover`, or delete it and restore it from a backup"
         }

@@ -63,7 +63,8 @@ package protocol NodeService: SessionServer, VolumeUsageService {
     func content(of filesystem: FilesystemID, maxAge: Duration?, within: Duration) async throws(FileFailure) -> ContentHealth
     /// The files of a version, by default the newest, that have the chunks which the last survey did not find.
     func unreachable(in filesystem: FilesystemID, at version: VersionID?, within: Duration) async throws(FileFailure) -> UnreachableReport
-    /// The replicas of this region that are ahead of this node's, while it has no leader to catch up with.
+    /// The replicas of this region that are ahead of this node's, while it has no leader to catch up with;
+    /// or all working ones, while its disk is stalled.
     func substitutes(for volume: FilesystemID) async -> [NodeID]
     /// The numbers of the keys of gossip, the one that seals first; with `reloading` after reading the file of keys again. A
     /// file that cannot be read fails, and leaves the keys as they were.

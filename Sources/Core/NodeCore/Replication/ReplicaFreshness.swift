@@ -28,9 +28,15 @@ enum ReplicaFreshness {
         }
     }
 
-    /// The nodes to which the HTTP API and the S3 gateway forward a volume's requests: the neighbours that are ahead, if no leader is
-    /// known.
+    /// The nodes to which the HTTP API and the S3 gateway forward a volume's requests. A node whose disk is stalled cannot catch up, so it
+    /// leaves them to any working replica.
     static func substitutes(for volume: FilesystemID, _ node: NodeServices) -> [NodeID] {
+        guard node.isDiskStalled else { return betterNeighbours(for: volume, node) }
+        return node.catalogRecord(volume)?.plan.replicas.map(\.node).filter(node.isResponsive) ?? []
+    }
+
+    /// The neighbours that are ahead, if no leader is known.
+    private static func betterNeighbours(for volume: FilesystemID, _ node: NodeServices) -> [NodeID] {
         guard let group = node.group(of: volume), node.raft.leader(of: group) == nil else { return [] }
         return neighbours(aheadIn: group, node)
     }
@@ -52,7 +58,7 @@ enum ReplicaFreshness {
         guard let group = node.group(of: volume), node.groups.contains(group) else { return }
         // The replica of a new clone looks unfinished until it has caught up.
         let wantsLatest =
-            options.catchesUp || node.groups.with(group) { $0.version } == VersionID(0) || !substitutes(for: volume, node).isEmpty
+            options.catchesUp || node.groups.with(group) { $0.version } == VersionID(0) || !betterNeighbours(for: volume, node).isEmpty
         guard options.version == nil && (wantsLatest || isReplacedReplica(of: group, node)) || isNewReplica(of: group, node) else { return }
         let isConfirmed = try catchUp(group, &node, &progress)
         progress.session.endCatchUp(isConfirmed: isConfirmed)

@@ -87,7 +87,7 @@ final class RequestRouter: Sendable {
         return found.isEmpty ? nil : found
     }
 
-    /// Nil unless this node's replica lags behind a neighbour's, and cannot catch up.
+    /// Nil unless this node's replica cannot catch up, and another can serve instead.
     private func substitutes(for id: FilesystemID, _ request: APIRequest) async throws(FileFailure) -> [String]? {
         let nodes = request.request.headers[.atollNode] == nil ? await service.substitutes(for: id) : []
         let found = nodes.isEmpty ? [] : try await addresses(of: nodes, for: request)

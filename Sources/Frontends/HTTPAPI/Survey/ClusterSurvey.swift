@@ -48,7 +48,8 @@ struct ClusterSurvey: Sendable {
         }
         filesystems = catalog.filesystems(of: nil, in: nil).filter { principal.allows($0, write: false) }
         timeline = [TimelineEntry](merging: reports.map(\.timeline)).filter { principal.isAdmin || !$0.kind.isOfGroups }
-        upNodes = Set(nodes.filter(\.isUp).map(\.record.id))
+        let stalled = status.partialFaults.filter { $0.kind == .stalledDisk }.map(\.node)
+        upNodes = Set(nodes.filter { $0.isUp && !stalled.contains($0.record.name) }.map(\.record.id))
         respondingNodes = Set(reports.map(\.node))
         outages = Dictionary((status.outages + reports.flatMap(\.outages)).map { ($0.group, $0) }) { first, other in
             other.state == .lost ? other : first

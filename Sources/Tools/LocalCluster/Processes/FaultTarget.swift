@@ -31,6 +31,8 @@ package struct FaultTarget {
         return process
     }
 
+    package var hasNeighbour: Bool { file.nodes.count { $0.region == node.region } > 1 }
+
     /// The stall lasts until `atoll fault heal`, or until the node stops.
     package func stallDisk(_ operation: String) async throws {
         _ = try running(operation)

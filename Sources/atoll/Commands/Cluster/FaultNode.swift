@@ -67,5 +67,7 @@ struct FaultStall: AsyncParsableCommand {
         let target = try FaultTarget(node, ClusterDirectory(cluster.dataDirectory), "fault stall")
         try await target.stallDisk("fault stall")
         Terminal.line("The disk of \(target.node.name) is stalled; the cluster notices in about 5 s. Run `atoll fault heal` to clear it.")
+        guard !target.hasNeighbour else { return }
+        Terminal.error("warning: \(target.node.region) has no other node, so its network file systems and mounts wait until then")
     }
 }
