@@ -98,6 +98,8 @@ import Testing
             1_402_592, 1_404_164,
             // A commit waits for its own replica, from which the volume is then rebuilt without it.
             1_403_215,
+            // The first write is acknowledged just after the plan has gained a voter.
+            1_501_627,
         ] as [UInt64])
     func rareWorldsConverge(seed: UInt64) {
         let result = Simulation.run(.swarm(Self.map, seed: seed), seed: seed, storage: NodeStorage.maker())

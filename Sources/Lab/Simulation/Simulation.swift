@@ -88,11 +88,13 @@ struct ClusterRun {
         let end = world.now + span.inNanoseconds
         var stopped = false
         var last = lastProgress
-        let onProgress = onProgress
+        let (onProgress, usedCount) = (onProgress, scenario.filesystems.count)
         let isMet = world.run(until: end) { world in
             if world.now - last >= 1_000_000_000 {
                 last = world.now
                 world.checkHistories()
+                // A plan counts while its successor is being reached, even if nothing was acknowledged under it.
+                for place in world.filesystems.indices.prefix(usedCount) { world.notePlan(of: place) }
                 let progress = RunProgress(
                     phase: name, simulated: .nanoseconds(world.now), events: world.statistics.events,
                     checks: world.statistics.checks.checked)

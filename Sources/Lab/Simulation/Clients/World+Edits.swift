@@ -1,4 +1,5 @@
 import FileAPI
+import Namespace
 import NodeCore
 import Primitives
 
@@ -56,7 +57,9 @@ extension World {
         guard volume.staged.count < volume.goal, let version = volume.version else { return nil }
         let draw = clients[index].chance.below(10)
         if draw == 0, volume.staged.isEmpty, version > 1 {
-            return Job(.rollback(to: version - 1 - UInt64(clients[index].chance.below(Int(min(version - 1, 3))))))
+            let target = version - 1 - UInt64(clients[index].chance.below(Int(min(version - 1, 3))))
+            // The model needs the clients' directory, which version 0 lacks, also under the number that a rebuild gives it.
+            return target % NamespaceState.lostVersionGap == 0 ? nil : Job(.rollback(to: target))
         }
         if draw == 1, version > 1 {
             return Job(.diff(from: version - 1 - UInt64(clients[index].chance.below(Int(min(version - 1, 4)))), to: version))

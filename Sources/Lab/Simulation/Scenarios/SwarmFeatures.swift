@@ -130,7 +130,9 @@ struct SwarmFeatures {
         var chance = generator(SeededGenerator.mix(0x72_656C_6179))
         let regions = scenario.founderRegions
         let (a, b) = (chance.below(regions.count), chance.below(regions.count))
-        if chance.below(3) == 0, a != b {
+        // Disks that are lost one after another need their replicas to move in between, which a cut can prevent.
+        let needsMoves = !scenario.hasOperator && scenario.faults.count { $0.fault.lostDisk != nil } > 1
+        if chance.below(3) == 0, a != b, !needsMoves {
             let sides = [a, b].map { node in regions[a] == regions[b] ? [node] : regions.indices.filter { regions[$0] == regions[node] } }
             let at = scenario.anyTime(&chance) / 4
             scenario.add(.cut(from: sides[0], to: sides[1]), at: at)
