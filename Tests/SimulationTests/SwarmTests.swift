@@ -100,6 +100,8 @@ import Testing
             1_403_215,
             // The first write is acknowledged just after the plan has gained a voter.
             1_501_627,
+            // A volume leaves a region and returns while one of its first voters is down, who then asks the emptied ones for votes.
+            1_600_807,
         ] as [UInt64])
     func rareWorldsConverge(seed: UInt64) {
         let result = Simulation.run(.swarm(Self.map, seed: seed), seed: seed, storage: NodeStorage.maker())
