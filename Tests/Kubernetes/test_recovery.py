@@ -65,6 +65,9 @@ def mount_processes():
 
 
 def test_synced_writes_survive_the_mount_process(apps, nodes):
+    # If the second pod created its directory, both would change the root, and the later recovery would be set aside.
+    nodes.cli("volume", "create", "killed")
+    nodes.cli("volume", "put", "killed", "-", "/sub/existing", input="")
     apps.start("volume", uncommitted("killed"), propagation="HostToContainer")
     apps.start("nfs", inline("killed-nfs", kind="nfs", create="true"), propagation="HostToContainer")
     probe = {"exec": {"command": ["stat", "-f", "/data"]}, "periodSeconds": 2, "timeoutSeconds": 30}

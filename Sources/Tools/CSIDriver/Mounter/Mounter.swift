@@ -124,10 +124,13 @@ package actor Mounter {
             throw RPCError(.alreadyExists, "\(target) is published already, as \(mount.order.label) with other attributes")
         }
         guard !mount.isPublished else { return try mount.replace(token: token) }
+        // The kubelet's periodic call can find a dead process before the supervisor does.
+        if !mount.isServing, !mount.isEnding { reportRestart(of: mount) }
         // Only the old token reaches the changes that a dead process had not synced.
         _ = await mount.stop()
         try mount.save(token: token)
         try await mount.publish()
+        entries[target]?.isReported = false
     }
 
     private func publish(_ order: MountOrder, token: String) async throws {
@@ -232,15 +235,18 @@ package actor Mounter {
 
     private func remount(_ mount: PodMount) async throws {
         guard !mount.isPublished else { return }
-        if exchange(&entries[mount.order.target]!.isReported, with: true) == false {
-            let advice = "Restart the container, unless its volumeMount has mountPropagation: HostToContainer and is writable"
-            let cause = "the mount process has ended; committing its staged changes and mounting again, which reloads a volume"
-            report("MountRestarted", "\(cause). \(advice)", of: mount)
-        }
+        reportRestart(of: mount)
         let earlierLoss = mount.loss
         try await mount.publish()
         entries[mount.order.target]?.isReported = false
         if let loss = mount.loss, loss != earlierLoss { report("CommitFailed", loss, of: mount) }
+    }
+
+    private func reportRestart(of mount: PodMount) {
+        guard exchange(&entries[mount.order.target]!.isReported, with: true) == false else { return }
+        let advice = "Restart the container, unless its volumeMount has mountPropagation: HostToContainer and is writable"
+        let cause = "the mount process has ended; committing its staged changes and mounting again, which reloads a volume"
+        report("MountRestarted", "\(cause). \(advice)", of: mount)
     }
 
     /// The state and the targets stay, for the next mounter. It also completes what is in progress after a short wait.
