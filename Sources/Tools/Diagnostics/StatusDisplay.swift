@@ -1,7 +1,7 @@
 import APIClient
 import APISchema
 import Console
-import FileAPI
+package import FileAPI
 package import LocalCluster
 import Primitives
 
@@ -71,6 +71,11 @@ package enum StatusDisplay {
         guard single > 0, Terminal.outputIsTerminal else { return }
         Terminal.line(
             "\(single) file \(single == 1 ? "system has" : "systems have") content with a single copy; see `atoll check content`.")
+    }
+
+    /// For tables of gossip states, in which a node with a stalled disk or a cut link is still alive.
+    package static func warn(of faults: [PartialFault]) {
+        for text in Set(faults.map { "\($0.condition); \($0.advice)" }).sorted() { Terminal.error("warning: \(Terminal.escaped(text))") }
     }
 
     private static func table(_ rows: [StatusRows.Row]) -> Table {

@@ -2,6 +2,7 @@ import APIClient
 import APISchema
 import ArgumentParser
 import Console
+import Diagnostics
 import Foundation
 import LocalCluster
 import Primitives
@@ -15,8 +16,8 @@ struct NodeList: AsyncParsableCommand {
     @Flag(help: "Include removed nodes.") var all = false
 
     func run() async throws {
-        let (nodes, members) = try await Connection.run(cluster, .any, "node list") { connection in
-            (try await connection.client.nodes(), try await connection.client.members())
+        let (nodes, members, faults) = try await Connection.run(cluster, .any, "node list") { connection in
+            (try await connection.client.nodes(), try await connection.client.members(), try await connection.client.status().partialFaults)
         }
         let shown = nodes.filter { all || $0.state != "removed" }
         func status(_ node: CatalogNodeReport) -> String { members.first { $0.id == node.id }?.status ?? "-" }
@@ -45,6 +46,7 @@ struct NodeList: AsyncParsableCommand {
                 "\(node.replicas)", APIAddress.choose(from: node.endpoints, like: "") ?? "-", node.holds ?? "-")
         }
         table.show()
+        StatusDisplay.warn(of: faults)
     }
 }
 

@@ -2,6 +2,7 @@ import APIClient
 import APISchema
 import ArgumentParser
 import Console
+import Diagnostics
 import Foundation
 import LocalCluster
 import Primitives
@@ -68,5 +69,7 @@ struct Members: AsyncParsableCommand {
             }
         }
         table.show()
+        let faults = await found.ask(views.map { $0.node }) { client in try await client.status().partialFaults }
+        StatusDisplay.warn(of: faults.flatMap { $0.answer })
     }
 }
