@@ -53,6 +53,8 @@ def test_both_kinds_are_written_while_an_injected_stall_lasts(tmp_path):
         for kind in ("volume", "nfs"):
             cluster.cli(kind, "put", kind, source, "/file", "--endpoint", healthy, "--token-file", cluster.directory / "admin-token")
         wait_for(lambda: faults(cluster) == {("stalled_disk", name, None, None)})
+        for command in (["members"], ["node", "list"]):
+            assert f"the disk of {name} is stalled" in cluster.cli(*command).stderr
         # A command that reaches the stalled node is served by another replica.
         source.write_bytes(b"new")
         cluster.cli("volume", "put", "volume", source, "/file", "--force")
@@ -68,6 +70,26 @@ def test_both_kinds_are_written_while_an_injected_stall_lasts(tmp_path):
         # A stalled node must still stop when it is asked to.
         cluster.cli("fault", "stall", name)
         assert "killed" not in cluster.cli("down").stderr
+
+
+def test_commands_warn_of_a_version_that_no_leader_confirms(tmp_path):
+    source = tmp_path / "source"
+    source.write_text("first")
+    with running_cluster(tmp_path / "cluster", regions=REGIONS) as cluster:
+        cluster.cli("volume", "create", "data", "--region", NEAR)
+        cluster.cli("volume", "put", "data", source, "/file", "--wait", "all")
+        get = ["volume", "get", "data", "/file", "-", "--region", FAR]
+        assert cluster.cli(*get).stderr == ""
+        cluster.cli("fault", "isolate", FAR)
+        source.write_text("second")
+        cluster.cli("volume", "put", "data", source, "/file", "--force", "--region", NEAR)
+        stale, warning = cluster.cli(*get), "v1 may not be the newest version"
+        assert stale.stdout == "first" and warning in stale.stderr
+        assert warning in cluster.cli("volume", "ls", "data", "--region", FAR).stderr
+        assert cluster.cli(*get, "--at", "v1").stderr == ""
+        cluster.cli("fault", "heal")
+        wait_for(lambda: cluster.cli(*get).stdout == "second")
+        assert cluster.cli(*get).stderr == ""
 
 
 def test_heal_succeeds_after_a_long_pause(tmp_path):

@@ -39,6 +39,7 @@ UNSEEN_FIELDS = {
     "Status.certificate_expiry_s.https": "needs HTTPS",
     "NFSState.clients": "needs an NFS client",
     "NFSState.delegations": "needs an NFS client",
+    "Outcome.may_be_stale": "needs a region that cannot reach a volume's leader",
     "Outcome.wants_checkpoint": "needs a long-running resumable session",
 }
 

@@ -299,6 +299,8 @@ package struct SessionStatus: Hashable, Sendable {
     package var keepsReceipts = false
     /// Network file systems: whether the cluster supports `MountStep.ifNamed`.
     package var checksNames = false
+    /// Volumes: no leader answered when the session began, and it has not reloaded since, so a newer version may exist.
+    package var mayBeStale = false
     /// Volumes: the exclusive writer, as far as this node knows.
     package var writer: ExclusiveWriter?
     package init(

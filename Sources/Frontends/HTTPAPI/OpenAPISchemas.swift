@@ -333,7 +333,7 @@ enum OpenAPISchemas {
             "reloads": {"type": "integer"}, "accepts_batches": {"type": "boolean"}, "has_room": {"type": "boolean"},
             "wants_checkpoint": {"type": "boolean"}, "session": {"type": "string"}, "filesystem": {"type": "string"},
             "latest": {"type": "integer"}, "staged": {"type": "integer"}, "open_files": {"type": "integer"},
-            "read_only": {"type": "boolean"}, "snapshot_version": {"type": "integer"},
+            "read_only": {"type": "boolean"}, "snapshot_version": {"type": "integer"}, "may_be_stale": {"type": "boolean"},
             "own_versions": {"type": "array", "items": {"type": "integer"}},
             "accepts_large_fills": {"type": "boolean"}, "accepts_mount_steps": {"type": "boolean"}, "keeps_receipts": {"type": "boolean"},
             "checks_names": {"type": "boolean"}, "writer": {"type": "object", "properties": {"name": {"type": "string"},

@@ -101,6 +101,13 @@ package struct FilesystemVerb: Sendable {
         }
     }
 
+    /// A region that cannot reach a volume's leader stays readable, at the last version that it has.
+    private static func warnIfStale(_ files: Files) async throws {
+        guard case .session(let status) = try await files.perform(.sessionStatus).value, status.mayBeStale else { return }
+        let cause = "the leader of \(Terminal.escaped(files.label)) is unreachable"
+        Terminal.error("warning: \(cause), so \(status.version) may not be the newest version; see `atoll status`")
+    }
+
     /// Runs `body` in a session that ends with it.
     package func session<Result: Sendable>(
         _ filesystem: FilesystemReport, _ connection: Connection, readOnly: Bool, version: VersionReference? = nil,
@@ -112,6 +119,7 @@ package struct FilesystemVerb: Sendable {
         let id = try await names.run { try await connection.client.openSession(filesystem.id, options: options) }
         let files = Files(connection, names, session: id)
         do {
+            if kind == .volume, readOnly, version == nil { try await names.run { try await Self.warnIfStale(files) } }
             let result = try await names.run { try await body(files) }
             try? await connection.client.closeSession(id)
             return result

@@ -175,6 +175,7 @@ extension SessionStatus {
         acceptsMountSteps = try json.bool("accepts_mount_steps")
         keepsReceipts = try json.bool("keeps_receipts")
         checksNames = try json.bool("checks_names")
+        mayBeStale = try json.bool("may_be_stale")
         hasRoom = try json.bool("has_room")
         guard let exclusive = json["writer"] else { return }
         writer = ExclusiveWriter(

@@ -233,6 +233,7 @@ extension SessionStatus: JSONEncodable {
         if acceptsMountSteps { writer.field("accepts_mount_steps", true) }
         if keepsReceipts { writer.field("keeps_receipts", true) }
         if checksNames { writer.field("checks_names", true) }
+        if mayBeStale { writer.field("may_be_stale", true) }
         if let exclusive = self.writer { writer.field("writer", exclusive) }
     }
 }

@@ -170,7 +170,8 @@ extension VolumeSessions {
     }
 
     func status(_ session: SessionContext, _ operation: FileOperation, _ node: NodeServices) throws(Interrupt) -> SessionStatus {
-        guard let volume = clients[session.id]?.volume else { throw .sessionEnded(operation) }
+        guard let client = clients[session.id] else { throw .sessionEnded(operation) }
+        let volume = client.volume
         // A journal's changes can be published without a replica. The session is of no use after that.
         let hasLeft = volume.journal != nil && !node.groups.contains(session.group) && node.isLeaving(session.group)
         if hasLeft, volume.changes == 0 { throw .refusal(.stale, operation, "the volume's replica has left this node") }
@@ -184,6 +185,7 @@ extension VolumeSessions {
         status.writer = node.groups.with(session.group) { $0.machine.files?.namespace.writers.current } ?? nil
         // A client must not acknowledge changes that will be refused.
         if VolumeCommitter.writeRefusal(session, on: volume.version, node) != nil { status.hasRoom = false }
+        status.mayBeStale = !client.isConfirmed && session.options.version == nil && volume.reloads == 0
         status.wantsCheckpoint = SessionResumer.wantsCheckpoint(session, self, node)
         status.acceptsLargeFills = volume.numbers != nil && node.supports(.largeFills)
         status.acceptsMountSteps = volume.numbers != nil && node.supports(.mountSteps)
