@@ -47,6 +47,15 @@ import Testing
         #expect(kinds.contains(pin.mutant.kind), "seen as \(kinds.map(\.rawValue).sorted())")
     }
 
+    /// Without stall detection, reads still succeed in the second world. Only its writes show the fault.
+    @Test(arguments: [(Mutant.noRelays, 93), (.stallsIgnored, 993)] as [(Mutant, UInt64)])
+    func theSwarmSeesAFaultThatIsNotRoutedAround(mutant: Mutant, seed: UInt64) {
+        let scenario = Scenario.swarm(Self.map, seed: seed)
+        let found = Simulation.run(scenario, seed: seed, mutant: mutant, storage: NodeStorage.maker()).violations
+        #expect(found.contains { $0.kind == .expectation })
+        #expect(Simulation.run(scenario, seed: seed, storage: NodeStorage.maker()).violations == [])
+    }
+
     /// The fault itself is what is seen: without it the same world has nothing to find.
     @Test(.enabled(if: Tier.isLong, "runs in make test-long"), arguments: pins) func isNotSeenWhereItIsNot(pin: Pin) throws {
         var scenario = try pin.scenario()

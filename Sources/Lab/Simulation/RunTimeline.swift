@@ -172,8 +172,9 @@ extension World {
         case (.volume, .commit): kind = .commit
         case (.volume, _): kind = .volume
         }
-        timeline?.note(
-            kind, hosts[clients[index].node].region, at: now, latency: now - job.began - (job.isHolding ? job.hold : 0), isDone: isDone)
+        let (region, latency) = (hosts[clients[index].node].region, now - job.began - (job.isHolding ? job.hold : 0))
+        timeline?.note(kind, region, at: now, latency: latency, isDone: isDone)
+        if kind == .nfs, job.kind == .write { writeTimeline?.note(kind, region, at: now, latency: latency, isDone: isDone) }
     }
 
     /// No node of the client's region is up: whatever it would have done next fails.

@@ -50,6 +50,7 @@ struct ClusterRun {
         }
         // What is expected of gaps is read from it.
         if keepsTimeline || !scenario.expectations.gaps.isEmpty { world.timeline = RunTimeline(scenario.options) }
+        if scenario.expectations.gaps.contains(where: \.isOfWrites) { world.writeTimeline = RunTimeline(scenario.options) }
     }
 
     mutating func run() -> RunResult {
@@ -313,16 +314,16 @@ struct ClusterRun {
 
     private mutating func checkGaps(_ gaps: [Scenario.Expectations.Gap]) {
         for gap in gaps {
+            let (timeline, work) = gap.isOfWrites ? (world.writeTimeline, "nfs write") : (world.timeline, gap.work.rawValue)
             for region in gap.regions {
-                let series = world.timeline?.series.first { $0.kind == gap.work && $0.region == region }
+                let series = timeline?.series.first { $0.kind == gap.work && $0.region == region }
                 guard let series else {
-                    world.violate(.expectation, "nobody in \(region) tried any \(gap.work.rawValue) (gaps)")
+                    world.violate(.expectation, "nobody in \(region) tried any \(work) (gaps)")
                     continue
                 }
                 let longest = Duration.nanoseconds(series.longestGap(until: world.now))
                 guard longest > gap.longest else { continue }
-                world.violate(
-                    .expectation, "for \(longest) no \(gap.work.rawValue) succeeded in \(region); expected at most \(gap.longest) (gaps)")
+                world.violate(.expectation, "for \(longest) no \(work) succeeded in \(region); expected at most \(gap.longest) (gaps)")
             }
         }
     }

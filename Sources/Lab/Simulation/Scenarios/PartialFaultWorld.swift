@@ -53,6 +53,7 @@ struct PartialFaultWorld {
         // After 30 s, a volume's leader may rightly follow its writers.
         scenario.duration = .milliseconds(kind == .load ? 15_000 : Self.end + 1_000)
         scenario.expectations.gaps = [.nfs, .commit].map { .init(work: $0, regions: expected, longest: Self.longestGap) }
+        scenario.expectations.gaps.append(.init(work: .nfs, regions: expected, longest: Self.longestGap, isOfWrites: true))
         addClients(thinking: kind == .load ? 1...20 : 100...400)
     }
 

@@ -64,6 +64,8 @@ package struct Scenario: Sendable {
             package var work: RunTimeline.Kind
             package var regions: [RegionID]
             package var longest: Duration
+            /// Counts only the writes of a network file system. Reads can succeed while every write times out.
+            package var isOfWrites = false
         }
 
         /// How many are checked: the last two always.
