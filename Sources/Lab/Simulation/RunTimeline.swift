@@ -56,8 +56,8 @@ package struct RunTimeline: Sendable {
             if length > outage { unavailable += length }
         }
 
-        /// The longest one up to a moment, with that in which nothing has succeeded yet.
-        func longestGap(until time: Int64) -> Int64 { hasFailedSince ? max(longestGap, time - lastDone) : longestGap }
+        /// Includes a gap that no success has ended yet, up to the last attempt.
+        var longestGapSoFar: Int64 { hasFailedSince ? max(longestGap, lastTried - lastDone) : longestGap }
     }
 
     package struct Mark: Sendable, Hashable {
@@ -174,7 +174,7 @@ extension World {
         }
         let (region, latency) = (hosts[clients[index].node].region, now - job.began - (job.isHolding ? job.hold : 0))
         timeline?.note(kind, region, at: now, latency: latency, isDone: isDone)
-        if kind == .nfs, job.kind == .write { writeTimeline?.note(kind, region, at: now, latency: latency, isDone: isDone) }
+        if clients[index].plan.onlyWrites { writeTimeline?.note(kind, region, at: now, latency: latency, isDone: isDone) }
     }
 
     /// No node of the client's region is up: whatever it would have done next fails.

@@ -321,7 +321,7 @@ struct ClusterRun {
                     world.violate(.expectation, "nobody in \(region) tried any \(work) (gaps)")
                     continue
                 }
-                let longest = Duration.nanoseconds(series.longestGap(until: world.now))
+                let longest = Duration.nanoseconds(series.longestGapSoFar)
                 guard longest > gap.longest else { continue }
                 world.violate(.expectation, "for \(longest) no \(work) succeeded in \(region); expected at most \(gap.longest) (gaps)")
             }

@@ -40,6 +40,8 @@ package struct ClientPlan: Hashable, Sendable {
     package var snapshotPercent = 0
     /// Clones of the file system that each of these clients makes, and nothing else; 0: it works with the files.
     package var clones = 0
+    /// A network file system's clients that do nothing but write.
+    package var onlyWrites = false
 
     package init(filesystem: Int, regions: [RegionID], count: Int) {
         self.filesystem = filesystem

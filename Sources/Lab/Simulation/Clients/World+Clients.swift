@@ -147,6 +147,7 @@ extension World {
         let file = clients[index].chance.below(clients[index].plan.files)
         switch kind {
         case .nfs:
+            if clients[index].plan.onlyWrites { return makeJob(.write, file, index) }
             if let job = makeSnapshotJob(file, index) { return job }
             if clients[index].plan.lockPercent > 0, clients[index].chance.below(100) < clients[index].plan.lockPercent {
                 return makeLock(file % Self.lockFiles, index)

@@ -57,13 +57,16 @@ struct PartialFaultWorld {
         addClients(thinking: kind == .load ? 1...20 : 100...400)
     }
 
-    /// Every machine has a client of each file system, because these clients keep their node.
+    /// Every machine has a client of each file system and a writer of chunks, because these clients keep their node.
     private mutating func addClients(thinking: ClosedRange<Int>) {
         scenario.filesystems = [.init(name: "share", kind: .nfs, home: regions[0]), .init(name: "data", kind: .volume, home: regions[0])]
         for place in scenario.filesystems.indices {
             for machines in scenario.options.machines {
                 var plan = ClientPlan(filesystem: place, regions: [machines.region], count: machines.count)
                 (plan.thinkMilliseconds, plan.stagedMax, plan.ifUnchangedPercent, plan.largeBytes) = (thinking, 1, 0, 5_000...100_000)
+                scenario.clients.append(plan)
+                guard scenario.filesystems[place].kind == .nfs else { continue }
+                (plan.onlyWrites, plan.largeOneIn) = (true, 1)
                 scenario.clients.append(plan)
             }
         }

@@ -64,7 +64,7 @@ package struct Scenario: Sendable {
             package var work: RunTimeline.Kind
             package var regions: [RegionID]
             package var longest: Duration
-            /// Counts only the writes of a network file system. Reads can succeed while every write times out.
+            /// Counts only the clients with `onlyWrites`. Reads can succeed while every write times out.
             package var isOfWrites = false
         }
 

@@ -131,7 +131,7 @@ struct World {
     var statistics = WorldStatistics()
     /// Nil where nobody asked for it.
     var timeline: RunTimeline?
-    /// Only the writes of network file systems. Nil unless an expected gap `isOfWrites`.
+    /// The jobs of the clients with `onlyWrites`. Nil unless an expected gap `isOfWrites`.
     var writeTimeline: RunTimeline?
     private var timerSerial: UInt64 = 0
     private var effects: [Effect] = []
