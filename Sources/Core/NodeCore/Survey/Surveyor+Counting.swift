@@ -31,8 +31,10 @@ extension Surveyor {
                 case .done?: break
                 case .missing(let ids)?: missing = Set(ids)
                 case nil:
-                    let patience = Step(.wait, round)
-                    node.requests.startTimer(patience, until: node.now + .seconds(10), &progress)
+                    // A stalled node answers at once or not at all.
+                    let isStalled = node.stalledNodes.contains(peer)
+                    let patience = Step(.wait, isStalled ? purposes.count + round : round)
+                    node.requests.startTimer(patience, until: node.now + .seconds(isStalled ? 1 : 10), &progress)
                     if progress.hasEnded(patience) { fallthrough }
                     isWaiting = true
                     continue
