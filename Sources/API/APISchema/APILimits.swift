@@ -23,6 +23,8 @@ package enum APIHeader {
     package static let timeout = "atoll-timeout-ms"
     /// The client never closes only its sending side, so the node cancels its change at once.
     package static let cancelOnClose = "atoll-cancel-on-close"
+    /// The client repeats a volume's request on another node, so this one cancels it if its disk stalls.
+    package static let cancelOnStall = "atoll-cancel-on-stall"
     /// Request: how long a whole upload may take, in milliseconds. The timeout bounds only each of its steps.
     package static let uploadTimeout = "atoll-upload-timeout-ms"
     /// Request: the time on the receiver's wall clock from which it must not make the change, in nanoseconds since 1970.

@@ -12,7 +12,9 @@ extension RequestForwarder {
     /// serves those itself, as it does while no leader is known.
     func serve(_ request: APIRequest, _ route: APIRoute, on service: any NodeService, audit: RequestAudit? = nil) async throws -> Response {
         guard route.prefersLeader, request.request.headers[.atollNode] == nil else {
-            guard let forwarded = try await response(to: request, route) else { return try await route.handler(request) }
+            guard let forwarded = try await response(to: request, route) else {
+                return try await StallWatch(request: request, service: service).serve(route)
+            }
             audit?.forwarded()
             return forwarded
         }

@@ -211,7 +211,7 @@ class Files:
 
         def attempt(node: str) -> T:
             nonlocal previous
-            with open_session(self.transport, self.record, node, read_only=read_only, succeeds=previous) as session:
+            with open_session(self.transport, self.record, node, read_only=read_only, succeeds=previous, is_repeatable=is_safe) as session:
                 if self.record.kind == "nfs" and not read_only:
                     previous = session
                 return action(session) if is_safe else once(lambda: action(session), has_begun=True)

@@ -10,7 +10,7 @@ from .. import _threads
 from ..exception import AlreadyExistsError, Error, InvalidError, NotFoundError
 from ..records import Receipt
 from . import catalog, decode, errors
-from .transport import JSON, TRANSIENT, Request, Transport
+from .transport import CANCEL_ON_STALL, JSON, TRANSIENT, Request, Transport
 
 # How long a node keeps the staged changes of a client that was killed.
 _IDLE_LIMIT_MS = 120_000
@@ -131,15 +131,24 @@ class Session:
 
 @contextlib.contextmanager
 def open_session(
-    transport: Transport, record: catalog.Record, address: str, *, read_only: bool = False, succeeds: Session | None = None
+    transport: Transport,
+    record: catalog.Record,
+    address: str,
+    *,
+    read_only: bool = False,
+    succeeds: Session | None = None,
+    is_repeatable: bool = False,
 ) -> Iterator[Session]:
     """A network file system refuses all further changes of the session `succeeds`, including those in flight."""
     options: JSON = {"read_only": read_only, "user_id": os.geteuid(), "group_id": os.getegid(), "idle_limit_ms": _IDLE_LIMIT_MS}
-    if succeeds and succeeds.headers:
+    if succeeds and "atoll-node" in succeeds.headers:
         options |= {"succeeds_node": int(succeeds.headers["atoll-node"]), "succeeds_session": succeeds.id}
-    request = Request("POST", f"/filesystems/{record.id}/sessions", f"open {record.label}", json={**options, "attribute_cache_ms": 0})
-    opened = transport.send(address, request)
+    options["attribute_cache_ms"] = 0
+    url = f"/filesystems/{record.id}/sessions"
+    opened = transport.send(address, Request("POST", url, f"open {record.label}", json=options, headers=CANCEL_ON_STALL))
     headers = {"atoll-node": str(opened["node"])} if "node" in opened else {}
+    if is_repeatable:
+        headers |= CANCEL_ON_STALL
     try:
         yield Session(transport, record, address, opened["session"], headers)
     finally:
@@ -164,7 +173,7 @@ def transact(
     def earlier(address: str) -> JSON | None:
         if not may_be_committed:
             return None
-        with open_session(transport, record, address) as session:
+        with open_session(transport, record, address, is_repeatable=True) as session:
             outcome = commit(session)
         return outcome if outcome["replayed"] else None
 
@@ -172,7 +181,7 @@ def transact(
         nonlocal may_be_committed
         if outcome := earlier(address):
             return outcome
-        with open_session(transport, record, address) as session:
+        with open_session(transport, record, address, is_repeatable=True) as session:
             try:
                 stage(session)
             except (AlreadyExistsError, NotFoundError):

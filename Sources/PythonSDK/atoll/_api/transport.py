@@ -19,6 +19,8 @@ T = TypeVar("T")
 JSON: TypeAlias = dict[str, Any]
 
 TRANSIENT = (ServiceError, TimeoutError)
+# For requests that are repeated on another node. A node whose disk stalls then ends those for a volume before their timeout.
+CANCEL_ON_STALL = {"atoll-cancel-on-stall": "true"}
 _CONNECT_TIMEOUT_S = 3
 # Added to a request's timeout, so that the node's own error, which says what it waited for, arrives first.
 _SLACK_S = 3
@@ -105,6 +107,9 @@ class Transport:
     def stream(self, node: str, request: Request, content: Iterable[bytes] | None = None) -> Iterator[httpx.Response]:
         _threads.checkpoint()
         is_secure = node.startswith(tls.SCHEME)
+        headers = {**request.headers, "atoll-timeout-ms": str(int(request.timeout * 1000)), "atoll-cancel-on-close": "true"}
+        if request.method == "GET":
+            headers |= CANCEL_ON_STALL
         try:
             with (
                 self._connections.get().take(is_secure, self.nodes.authorities) as http,
@@ -112,7 +117,7 @@ class Transport:
                     request.method,
                     f"{'' if is_secure else 'http://'}{node}/v1{request.url}",
                     params={name: value for name, value in request.query.items() if value is not None},
-                    headers={**request.headers, "atoll-timeout-ms": str(int(request.timeout * 1000)), "atoll-cancel-on-close": "true"},
+                    headers=headers,
                     json=request.json,
                     content=content,
                     timeout=httpx.Timeout(request.timeout + _SLACK_S, connect=_CONNECT_TIMEOUT_S),
