@@ -1,13 +1,16 @@
 """Clients go on while a link is cut or a disk is stalled, and the operator learns which."""
 
 import contextlib
+import io
 import os
 import subprocess
 import time
+from concurrent import futures
 
 import httpx
 import pytest
 
+import atoll
 from clusters import running_cluster, wait_for
 
 NEAR, MIDDLE, FAR = REGIONS = ["us-east-1", "eu-west-1", "ap-northeast-1"]
@@ -67,9 +70,41 @@ def test_both_kinds_are_written_while_an_injected_stall_lasts(tmp_path):
                 return [each["message"] for each in api.get("/v1/cluster").json()["timeline"] if "disk" in each["message"]]
 
             wait_for(lambda: messages() == [f"The disk of {name} recovered.", f"The disk of {name} stalled."])
+        events = [line.split("\t")[1:] for line in cluster.cli("status", "--timeline").stdout.splitlines() if "disk" in line]
+        assert events == [["fault", f"The disk of {name} stalled."], ["recovery", f"The disk of {name} recovered."]]
+        assert f"The disk of {name} stalled." in [each["message"] for each in cluster.json("status", "--timeline")["timeline"]]
         # A stalled node must still stop when it is asked to.
         cluster.cli("fault", "stall", name)
         assert "killed" not in cluster.cli("down").stderr
+
+
+def test_the_sdk_leaves_a_node_that_stalls_during_an_upload(tmp_path, monkeypatch):
+    # The commit's own timeout would outlast the test.
+    monkeypatch.setattr("atoll._api.session.timeout_for", lambda size: 600)
+    with running_cluster(tmp_path / "cluster", regions=[NEAR], nodes_per_region=3) as cluster, futures.ThreadPoolExecutor() as pool:
+        client = atoll.Client(cluster.nodes[0]["endpoints"]["http"], cluster.token)
+        volume, content = atoll.Volume.from_name("data", create_if_missing=True, client=client), os.urandom(100_000)
+        assert volume.listdir("/") == []
+
+        def upload():
+            with volume.batch_upload() as batch:
+                batch.put_file(io.BytesIO(content), "/file")
+
+        cluster.cli("fault", "stall", f"{NEAR}-1")
+        try:
+            pool.submit(upload).result(timeout=120)
+            assert b"".join(volume.read_file("/file")) == content
+        finally:
+            cluster.cli("fault", "heal")
+
+
+def test_a_cut_between_two_regions_is_one_finding_each_way(tmp_path):
+    with running_cluster(tmp_path / "cluster", regions=REGIONS, nodes_per_region=2) as cluster:
+        cluster.cli("fault", "partition", NEAR, FAR)
+        wait_for(lambda: len([fault for fault in faults(cluster) if fault[3]]) == 8)
+        for command in ("status", "doctor"):
+            lines = [line for line in cluster.cli(command, check=False).stdout.splitlines() if "cannot connect" in line]
+            assert len(lines) == 2 and f"4 links from {FAR} to {NEAR} are cut" in lines[0]
 
 
 def test_commands_warn_of_a_version_that_no_leader_confirms(tmp_path):

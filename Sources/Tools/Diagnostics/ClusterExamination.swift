@@ -1,6 +1,7 @@
 import APIClient
 import APISchema
 import Console
+import FileAPI
 import Foundation
 import LocalCluster
 import Primitives
@@ -45,8 +46,10 @@ struct ClusterExamination {
         let running = Set(rows.filter { $0.state == "ready" }.map(\.node.id))
         var blamed: [UInt64: [String]] = [:]
         let views = await cluster.ask { client in try await client.members() }
+        // Probes across a cut link raise brief suspicions. The link has a finding of its own.
+        let harmless = rows.contains { $0.partialFaults.contains { $0.relay != nil } } ? ["alive", "suspect"] : ["alive"]
         for view in views {
-            for member in view.answer where member.status != "alive" && running.contains(member.id.rawValue) {
+            for member in view.answer where !harmless.contains(member.status) && running.contains(member.id.rawValue) {
                 blamed[member.id.rawValue, default: []].append(view.node.name)
             }
         }

@@ -1,5 +1,6 @@
 import APISchema
 package import FileAPI
+import LocalCluster
 import Primitives
 
 /// Combines the outages that the nodes report.
@@ -20,6 +21,21 @@ package enum ClusterOutages {
     package static func partialFaults(_ rows: [StatusRows.Row]) -> [PartialFault] {
         Set(rows.flatMap(\.partialFaults)).sorted { $0.condition < $1.condition }
     }
+
+    /// One sentence for each stalled disk, and one for all cut links from one region to another.
+    static func describePartialFaults(_ rows: [StatusRows.Row]) -> [(first: PartialFault, text: String)] {
+        func region(_ name: String?) -> String { rows.first { $0.node.name == name }?.node.region ?? name ?? "" }
+        let alike = Dictionary(grouping: partialFaults(rows)) { fault -> [String] in
+            fault.kind == .cutLink ? [region(fault.node), region(fault.peer), "\(fault.relay == nil)"] : [fault.node]
+        }
+        return alike.values.sorted { $0[0].condition < $1[0].condition }.map { faults in
+            let first = faults[0]
+            let count = faults.count > 1 ? " (\(faults.count) links from \(region(first.node)) to \(region(first.peer)) are cut)" : ""
+            return (first, "\(first.condition)\(count); \(first.advice)")
+        }
+    }
+
+    package static func timeline(_ rows: [StatusRows.Row]) -> [TimelineEntry] { [TimelineEntry](merging: rows.map(\.timeline)) }
 
     /// The file systems that lack copies, as their leaders last found them.
     package static func content(_ rows: [StatusRows.Row]) -> [ContentHealth] {

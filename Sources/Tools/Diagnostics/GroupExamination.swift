@@ -17,8 +17,8 @@ struct GroupExamination {
         let outages = ClusterOutages.merged(rows)
         let unavailable = Set(outages.map(\.group))
         var out = HaltedReplicas.findings(rows) + outages.map { Finding(.wrong, $0.subject, "\($0.condition); \($0.advice)") }
-        out += ClusterOutages.partialFaults(rows).map {
-            Finding($0.relay == nil ? .wrong : .doubtful, $0.kind == .cutLink ? "link" : "disk", "\($0.condition); \($0.advice)")
+        out += ClusterOutages.describePartialFaults(rows).map { fault, text in
+            Finding(fault.relay == nil ? .wrong : .doubtful, fault.kind == .cutLink ? "link" : "disk", text)
         }
         guard !replicas.isEmpty else { return out + [Finding(.wrong, "groups", "cannot check Raft groups: no node reports any")] }
 

@@ -57,8 +57,8 @@ package enum StatusDisplay {
             let text = Terminal.escaped("\(outage.subject) is \(outage.condition); \(outage.advice)")
             Terminal.line(Terminal.outputIsTerminal ? "Unavailable: \(text)." : "unavailable\t\(text)")
         }
-        for fault in ClusterOutages.partialFaults(rows) {
-            let text = Terminal.escaped("\(fault.condition); \(fault.advice)")
+        for fault in ClusterOutages.describePartialFaults(rows) {
+            let text = Terminal.escaped(fault.text)
             Terminal.line(Terminal.outputIsTerminal ? "Degraded: \(text)." : "degraded\t\(text)")
         }
         let content = ClusterOutages.content(rows)
@@ -71,6 +71,17 @@ package enum StatusDisplay {
         guard single > 0, Terminal.outputIsTerminal else { return }
         Terminal.line(
             "\(single) file \(single == 1 ? "system has" : "systems have") content with a single copy; see `atoll check content`.")
+    }
+
+    /// Oldest first, as in a log.
+    package static func showTimeline(_ rows: [StatusRows.Row], json: Bool) {
+        let entries = Array(ClusterOutages.timeline(rows).reversed())
+        guard !json else { return Show.json("timeline", entries) }
+        var table = Table("Time", "Kind", "Event")
+        for entry in entries { table.add(entry.time.rfc3339, entry.kind.rawValue, entry.message) }
+        table.show()
+        let silent = rows.filter { $0.groups.isEmpty }.map(\.node.name)
+        if !silent.isEmpty { Terminal.error(Terminal.escaped("warning: the events of \(silent.joined(separator: ", ")) are missing")) }
     }
 
     /// For tables of gossip states, in which a node with a stalled disk or a cut link is still alive.

@@ -21,7 +21,7 @@ package enum StatusRows {
         var groups: [GroupReport] = []
         var outages: [Outage] = []
         var partialFaults: [PartialFault] = []
-
+        var timeline: [TimelineEntry] = []
         var content: [ContentHealth] = []
 
         package func write(to writer: inout JSONWriter) {
@@ -55,6 +55,7 @@ package enum StatusRows {
             guard let report = reports.first(where: { $0.node.id == node.id })?.answer else { return row }
             (row.pid, row.state, row.groups, row.dataDirectory) = (report.process, report.state, report.groups, report.dataDirectory)
             (row.outages, row.content, row.partialFaults) = (report.outages, report.content, report.partialFaults)
+            row.timeline = report.timeline
             row.endpoints = report.endpoints.sorted { $0.name < $1.name }
             return row
         }
@@ -100,6 +101,7 @@ package enum StatusRows {
             row.state = report.state
             row.groups = report.groups
             (row.outages, row.content, row.partialFaults) = (report.outages, report.content, report.partialFaults)
+            row.timeline = report.timeline
         } catch {
             row.state = (error as? FileFailure)?.has(.tokenRejected) == true ? refused : "no answer"
         }
