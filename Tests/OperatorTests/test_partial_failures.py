@@ -1,6 +1,7 @@
 """Clients go on while a link is cut or a disk is stalled, and the operator learns which."""
 
 import contextlib
+import dataclasses
 import io
 import os
 import subprocess
@@ -11,6 +12,7 @@ import httpx
 import pytest
 
 import atoll
+from atoll._api.transport import Transport
 from clusters import running_cluster, wait_for
 
 NEAR, MIDDLE, FAR = REGIONS = ["us-east-1", "eu-west-1", "ap-northeast-1"]
@@ -79,8 +81,13 @@ def test_both_kinds_are_written_while_an_injected_stall_lasts(tmp_path):
 
 
 def test_the_sdk_leaves_a_node_that_stalls_during_an_upload(tmp_path, monkeypatch):
-    # The commit's own timeout would outlast the test.
-    monkeypatch.setattr("atoll._api.session.timeout_for", lambda size: 600)
+    stream = Transport.stream
+
+    def patiently(self, node, request, content=None):
+        """No request's own timeout ends within the test."""
+        return stream(self, node, dataclasses.replace(request, timeout=600) if request.timeout >= 10 else request, content)
+
+    monkeypatch.setattr(Transport, "stream", patiently)
     with running_cluster(tmp_path / "cluster", regions=[NEAR], nodes_per_region=3) as cluster, futures.ThreadPoolExecutor() as pool:
         client = atoll.Client(cluster.nodes[0]["endpoints"]["http"], cluster.token)
         volume, content = atoll.Volume.from_name("data", create_if_missing=True, client=client), os.urandom(100_000)
