@@ -78,13 +78,13 @@ final class HostCluster: Sendable {
         try execute([program] + arguments, as: (["atoll"] + arguments).joined(separator: " "))
     }
 
-    /// Runs `atoll`, which must succeed, and returns its output.
+    /// Runs `atoll`, which must succeed, and returns its output without warnings. Both of its streams share one file.
     @discardableResult
     func require(_ arguments: [String]) throws -> String {
         try retryingAfterFaults {
             let outcome = try attempt(arguments)
             guard outcome.status == 0 else { throw MountViolation("\(outcome)") }
-            return outcome.output
+            return outcome.output.split(separator: "\n").filter { !$0.hasPrefix("warning: ") }.joined(separator: "\n")
         }
     }
 
