@@ -298,7 +298,10 @@ def test_warming_fails_if_it_evicts_its_own_files(cluster, volume, mount):
     point = mount()
     cluster.cli("volume", "warm", point, "/old")
     with open(point / "old", "rb"):
-        assert_refused(cluster.cli("volume", "warm", point, "/new", check=False), "1 file could not be cached", "evicted")
+        result = cluster.cli("volume", "warm", point, "/new", check=False)
+    assert_refused(result, "1 file could not be cached")
+    # The second reason applies if both files are fetched at the same time.
+    assert "evicted" in result.stderr or "full of files that are open" in result.stderr
 
 
 def test_a_file_with_many_patches_is_cached(cluster, volume, mount):
