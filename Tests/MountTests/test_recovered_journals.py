@@ -111,13 +111,15 @@ def test_a_mount_that_is_killed_while_it_writes_mapped_pages_is_released(cluster
         wait_for(lambda: any(name.read_text() == "atoll-inval\n" for name in Path(f"/proc/{process.pid}/task").glob("*/comm")))
         process.kill()
         time.sleep(0.5)
-        assert process.poll() is None, "the kernel has let it exit, so this tests nothing"
+        was_stuck = process.poll() is None
         faults.clear()
         if command == "mount":
             volume.mount(*MANUAL, point=point)
         cluster.cli("unmount", point, check=False)
         process.wait(10)
     assert volume.published()["synced"] == b"synced"
+    if not was_stuck:
+        pytest.skip("this kernel lets the killed mount exit, so only its recovery was tested")
 
 
 def test_unmount_finds_the_journal_of_a_mount_that_had_another_directory(cluster, volume, records, tmp_path, monkeypatch):
