@@ -49,6 +49,39 @@ import Testing
         .vote(RaftMessage.VoteRequest(term: term, lastIndex: last.0, lastTerm: last.1, isPre: pre, isTransfer: transfer))
     }
 
+    private func append(_ terms: [UInt64], after previous: (UInt64, UInt64) = (0, 0), term: UInt64, commit: UInt64) -> RaftEvent {
+        let entries = terms.enumerated().map {
+            RaftEntry(index: previous.0 + UInt64($0.offset) + 1, term: $0.element, kind: .command, payload: [1])
+        }
+        let append = RaftMessage.Append(
+            term: term, previousIndex: previous.0, previousTerm: previous.1, commit: commit, stamp: 1, lease: 0, entries: entries)
+        return .message(from: NodeID(2), .append(append))
+    }
+
+    private func campaigns(_ state: inout RaftState) -> Bool {
+        _ = handleDurably(&state, .timer(.election), at: at(60_000))
+        return state.role != .follower
+    }
+
+    private func grants(_ state: RaftState, last: (UInt64, UInt64)) -> Bool {
+        var state = state
+        _ = handleDurably(&state, .message(from: NodeID(3), vote(20, last: last)), at: at(90_000))
+        return state.votedFor == NodeID(3)
+    }
+
+    @Test(arguments: [false, true])
+    func aPartialLogTakesNoPartInElections(restarts: Bool) throws {
+        var state = member()
+        let saved = try #require(hardStates(handleDurably(&state, append([1, 1], term: 3, commit: 4), at: at(1))).last)
+        if restarts { state = member(saved, terms: [1, 1]) }
+        #expect(!campaigns(&state))
+        #expect(!grants(state, last: (3, 1)))
+        #expect(grants(state, last: (4, 3)))
+        _ = handleDurably(&state, append([1, 3], after: (2, 1), term: 3, commit: 4), at: at(1))
+        _ = handleDurably(&state, .timer(.election), at: at(120_000))
+        #expect(state.role == .preCandidate)
+    }
+
     /// Thesis §3.6.1. The pre-vote asks the same, so nothing else would notice.
     @Test(arguments: [(2, 1, false), (9, 1, false), (1, 2, false), (2, 2, true), (3, 2, true), (1, 3, true)] as [(UInt64, UInt64, Bool)])
     func votesOnlyForLogsAtLeastAsComplete(index: UInt64, term: UInt64, granted: Bool) {

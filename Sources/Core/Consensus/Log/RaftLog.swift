@@ -18,6 +18,7 @@ package struct RaftLog: Sendable {
     package var firstIndex: UInt64 { baseIndex + 1 }
     package var lastIndex: UInt64 { baseIndex + UInt64(entries.count) }
     package var lastTerm: UInt64 { entries.last?.term ?? baseTerm }
+    var lastMark: ReplicaPosition.Mark { ReplicaPosition.Mark(index: lastIndex, term: lastTerm) }
 
     /// The term of the entry at `index`, or nil where it is cut off or not there yet.
     package func term(at index: UInt64) -> UInt64? {

@@ -11,4 +11,6 @@ package enum RaftMutant: Hashable, Sendable {
     case leaseWithoutDrift
     /// A member votes for another though it has promised to support its leader, who counts on it.
     case promiseForgotten
+    /// A replica that was deleted and returns takes part in elections like a new one, and nothing delays the deletion of the others.
+    case returningReplicaForgets
 }

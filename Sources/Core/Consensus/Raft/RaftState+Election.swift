@@ -25,7 +25,7 @@ extension RaftState {
         campaign(.pre, into: &effects)
     }
 
-    var mayCampaign: Bool { configurations.mayCampaign(id, commitIndex: commitIndex) }
+    var mayCampaign: Bool { configurations.mayCampaign(id, commitIndex: commitIndex) && !isBelowFloor }
 
     enum Campaign {
         case pre
@@ -98,7 +98,7 @@ extension RaftState {
         guard request.isTransfer || !isBound else { return }
         if request.term > term { becomeFollower(term: request.term, leader: nil, into: &effects) }
         let isFree = votedFor == from || votedFor == nil && leader == nil && role == .follower
-        guard isFree, log.isCovered(byIndex: request.lastIndex, term: request.lastTerm) else { return answerVote(false, to: from) }
+        guard isFree, maySupport(request) else { return answerVote(false, to: from) }
         if votedFor == nil { enter(term: term, votedFor: from) }
         armElection(after: timing.electionTimeout)
         answerVote(true, to: from)
@@ -115,7 +115,7 @@ extension RaftState {
 
     private mutating func receivePreVote(_ request: RaftMessage.VoteRequest, from: NodeID, into effects: inout [RaftEffect]) {
         if isQuiesced || role == .leader { disturbed(by: from, into: &effects) }
-        let granted = request.term > term && !isBound && log.isCovered(byIndex: request.lastIndex, term: request.lastTerm)
+        let granted = request.term > term && !isBound && maySupport(request)
         // A refusal carries the voter's own term, which a candidate from the past adopts.
         let reply = RaftMessage.VoteReply(term: granted ? request.term : term, isPre: true, granted: granted)
         if granted { effects.append(.send(to: from, .voteReply(reply))) } else { hold(.voteReply(reply), to: from) }
@@ -171,7 +171,7 @@ extension RaftState {
     mutating func receiveTimeoutNow(term: UInt64, lastIndex: UInt64, from: NodeID, into effects: inout [RaftEffect]) {
         guard term == self.term, role == .follower, from == leader || leader == nil else { return }
         // A log that ends elsewhere belongs to another moment: see `Leading.transfer`.
-        guard configuration.isVoter(id), log.lastIndex == lastIndex else { return }
+        guard configuration.isVoter(id), log.lastIndex == lastIndex, !isBelowFloor else { return }
         campaign(.transfer, into: &effects)
     }
 }

@@ -46,9 +46,14 @@ extension RaftState {
         return true
     }
 
+    private mutating func noteLeaderCommit(_ index: UInt64) {
+        follow.leaderCommit = max(follow.leaderCommit, index)
+        floor.announcedCommit = follow.leaderCommit
+    }
+
     mutating func receiveHeartbeat(_ beat: RaftMessage.Heartbeat, from: NodeID, into effects: inout [RaftEffect]) {
         guard hear(term: beat.term, from: from, stamp: beat.stamp, lease: beat.lease, into: &effects) else { return }
-        follow.leaderCommit = max(follow.leaderCommit, beat.commit)
+        noteLeaderCommit(beat.commit)
         followCommit()
         if beat.stamp != 0 { follow.isAckDue = true }
         if beat.quiesce { fallSilent(at: beat.commit) }
@@ -56,7 +61,7 @@ extension RaftState {
 
     mutating func receiveAppend(_ append: RaftMessage.Append, from: NodeID, into effects: inout [RaftEffect]) {
         guard hear(term: append.term, from: from, stamp: append.stamp, lease: append.lease, into: &effects) else { return }
-        follow.leaderCommit = max(follow.leaderCommit, append.commit)
+        noteLeaderCommit(append.commit)
         guard let fresh = fit(append, from: from) else { return }
         for entry in fresh {
             log.append(entry)

@@ -63,7 +63,6 @@ extension RaftState {
             persistence.nextToken += 1
             let entries =
                 persistence.nextToWrite <= log.lastIndex ? Array(log.slice(from: persistence.nextToWrite, bytes: .max)) : []
-            let hardState = HardState(term: term, votedFor: votedFor, commit: commitIndex)
             effects.append(
                 .persist(
                     RaftPersist(token: token, hardState: hardState, truncateFrom: persistence.truncateFrom, entries: entries)))

@@ -23,6 +23,7 @@ package import Primitives
 ///   only after `persisted` (§10.2.1). Followers acknowledge, and voters answer, after `persisted`.
 /// - *Pipelining* (§10.2.2): appends go out ahead of their answers, in a window; see `Progress`.
 /// - *Membership* (§4.3): joint consensus, left automatically. A change of learners only is one entry.
+/// - *Floor*: a replica that was deleted and has returned supports no incomplete log; see `ElectionFloor`.
 /// - *Transfer* (§3.10), *preference*: a leader that the host does not prefer hands over to one that
 ///   it does. Preferred voters wait less before they campaign.
 /// - *Quiescence*: when nothing happens and everybody has everything, the leader says so and falls
@@ -69,6 +70,7 @@ package struct RaftState: Sendable {
     package internal(set) var role = RaftRole.follower
     package internal(set) var leader: NodeID?
     var reportedRole = RoleReport(role: .follower, term: 0, leader: nil)
+    var floor = ElectionFloor()
     var votes: [(node: NodeID, granted: Bool)] = []
     package internal(set) var isQuiesced = false
 
@@ -121,6 +123,7 @@ package struct RaftState: Sendable {
         log = Self.log(from: restored)
         let base = restored.snapshot?.index ?? 0
         commitIndex = max(base, min(restored.hardState.commit, log.lastIndex))
+        floor.announcedCommit = restored.hardState.commit
         handedIndex = base
         appliedIndex = base
         persistence = Persistence(durableIndex: log.lastIndex, nextToWrite: log.lastIndex + 1)

@@ -22,7 +22,7 @@ package struct GroupRebuild: Hashable, Sendable {
         let canElect = replicas.contains { _, candidate in
             candidate.mayCampaign
                 && Quorum.tally(candidate.configuration) { voter in
-                    survivors.contains(voter) && replicas.allSatisfy { $0.node != voter || $0.position.last <= candidate.last }
+                    survivors.contains(voter) && replicas.allSatisfy { $0.node != voter || $0.position.last <= candidate.last && !$0.position.mayAbstain }
                 } == .won
         }
         let complete = replicas.filter { _, log in replicas.allSatisfy { log.contains(committed: $0.position.committed) } }
@@ -54,8 +54,9 @@ extension GroupRebuild: XDRCodable {
 extension RaftState {
     /// Appends `command` and the new configuration in a term of their own. They are persisted together, and committed by the next election.
     mutating func rebuild(_ order: GroupRebuild, command: [UInt8]?, into effects: inout [RaftEffect]) {
-        guard order.source == id, order.last == ReplicaPosition.Mark(index: log.lastIndex, term: log.lastTerm) else { return }
+        guard order.source == id, order.last == log.lastMark else { return }
         becomeFollower(term: max(term, order.term) + 1, leader: nil, into: &effects)
+        floor = ElectionFloor()
         if let command { log.append(RaftEntry(index: log.lastIndex + 1, term: term, kind: .command, payload: command)) }
         let alone = RaftConfiguration(voters: [id], learners: order.learners)
         let entry = RaftEntry(index: log.lastIndex + 1, term: term, kind: .configuration, payload: alone.xdrBytes)

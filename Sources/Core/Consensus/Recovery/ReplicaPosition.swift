@@ -14,6 +14,7 @@ package struct ReplicaPosition: Hashable, Sendable {
     }
 
     package let term: UInt64
+    /// Empty if the replica is below its `ElectionFloor`: the configurations in its log may be outdated.
     package let configuration: RaftConfiguration
     package let mayCampaign: Bool
     package let committed: Mark
@@ -25,6 +26,9 @@ package struct ReplicaPosition: Hashable, Sendable {
     }
 
     package var last: Mark { tail.last ?? committed }
+
+    /// Whether the replica may refuse its vote to a log that is longer than its own.
+    var mayAbstain: Bool { term > 0 && configuration == .empty }
 
     /// Whether the log has an entry that some replica knows to be committed.
     func contains(committed entry: Mark) -> Bool {
@@ -62,7 +66,7 @@ extension RaftState {
             tail.append(ReplicaPosition.Mark(index: entry.index, term: entry.term))
         }
         let committed = ReplicaPosition.Mark(index: commitIndex, term: log.term(at: commitIndex) ?? 0)
-        return ReplicaPosition(term: term, configuration: configuration, mayCampaign: mayCampaign, committed: committed, tail: tail)
+        return ReplicaPosition(term: term, configuration: isBelowFloor ? .empty : configuration, mayCampaign: mayCampaign, committed: committed, tail: tail)
     }
 }
 
