@@ -25,11 +25,12 @@ class ToolTest(unittest.TestCase):
     def stub(self, body: str) -> None:
         self.write("atoll", f"#!/bin/sh\n{body}\n").chmod(0o755)
 
-    def expect(self, status: int, message: str, tool: str, *arguments: str) -> None:
+    def expect(self, status: int, message: str, tool: str, *arguments: str) -> str:
         command = [sys.executable, str(Path(__file__).resolve().with_name(tool)), *arguments]
         result = subprocess.run(command, cwd=self.root, capture_output=True, text=True, timeout=60, check=False)
         self.assertEqual(result.returncode, status, result.stdout + result.stderr)
         self.assertIn(message, result.stdout + result.stderr)
+        return result.stdout + result.stderr
 
 
 class LinkTests(ToolTest):
@@ -65,19 +66,30 @@ class LinkTests(ToolTest):
 
 
 class LengthTests(ToolTest):
-    def test_one_word_over_the_limit_fails(self) -> None:
+    def setUp(self) -> None:
+        super().setUp()
         self.write("docs/start.md", "word\n" * 1_000)
         self.write("docs/guides/a.md", "word  " * 20_000)
         self.write("docs/concepts/b.md", "word " * 7_000)
         self.write("docs/reference/c.md", "word " * 20_000)
         for page in ("reference/cli.md", "reference/http-api.md", "internals/e.md"):
             self.write(f"docs/{page}", "not counted")
-        self.expect(0, "48,000 of 48,000 words", "check_length.py")
+
+    def test_one_word_over_the_limit_warns(self) -> None:
+        self.assertNotIn("warning", self.expect(0, "48,000 of 48,000 words", "check_length.py"))
         self.write("docs/guides/nested/d.md", "word")
-        self.expect(1, "1 over the limit", "check_length.py")
+        self.expect(0, "warning: 1 over the limit", "check_length.py")
+
+    def test_code_and_output_blocks_do_not_count(self) -> None:
+        self.write("docs/guides/d.md", "one `two`\n```sh\natoll up\n```\nthree\n\n  ~~~text\n  is ready\n  ~~~\nfour")
+        self.expect(0, "48,004 of 48,000 words", "check_length.py")
+
+    def test_an_unclosed_block_fails(self) -> None:
+        self.write("docs/guides/d.md", "```\nword")
+        self.expect(2, "d.md: the code block at line 1 is never closed", "check_length.py")
 
     def test_missing_pages_fail(self) -> None:
-        self.write("docs/start.md", "word")
+        (self.root / "docs/guides/a.md").unlink()
         self.expect(2, "matches docs/guides", "check_length.py")
 
 
