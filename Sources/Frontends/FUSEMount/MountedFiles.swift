@@ -96,7 +96,7 @@ package final class MountedFiles: Sendable {
     private func perform(_ effect: NodeTable.Effect) {
         switch effect {
         case .withdraw(let number): Task { await kernel.withdraw(number) }
-        case .expire(let number, let places, let asked): Task.immediate { await kernel.expire(places, of: number, asked: asked) }
+        case .expire(let number, let places, let asked): kernel.expireInBackground(places, of: number, asked: asked)
         case .reconcile(let number): Task { try? await kernel.reconcile(number) }
         // At once, so that the close precedes any flush of what the handle has left.
         case .abandon(let handle): Task.immediate { _ = try? await calls.ask(.close(handle: handle, abandon: true)) }

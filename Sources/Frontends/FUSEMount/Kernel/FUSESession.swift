@@ -1,4 +1,3 @@
-import CDispatch
 import CFuse
 import FileAPI
 import Foundation
@@ -31,8 +30,6 @@ package final class FUSESession: @unchecked Sendable {
     /// Kept alive for the C side, which has a pointer to it.
     private var session: OpaquePointer?
     private var operations = fuse_lowlevel_ops()
-    /// Each on a thread of its own: one that waits for pages holds up no other. As many as there are requests at most.
-    private let notices = DispatchQueue(label: "atoll.mount.notices", attributes: .concurrent)
     private let isOver = Mutex(false)
     /// From the kernel's INIT until it is answered.
     let isAnsweringInit = Atomic(false)
@@ -81,7 +78,8 @@ package final class FUSESession: @unchecked Sendable {
         }
         files.calls.volume?.didSend.set { [weak files] trace in files?.calls.didInBackground.function?(.writebehind, NodeTable.root, trace)
         }
-        files.kernel.notify.set { [weak self] number, what in await self?.invalidate(number, what) }
+        let invalidations = InvalidationQueue { [weak self] number, what in self?.send(what, of: number) }
+        files.kernel.notify.set { number, what in await invalidations.invalidate(number, what) }
         files.kernel.probe.set { [probe] in await probe.cachedSize(of: $0) }
     }
 
@@ -112,21 +110,11 @@ package final class FUSESession: @unchecked Sendable {
     /// Nothing is served any more: the mount was taken away.
     package var hasEnded: Bool { isOver.withLock { $0 } }
 
-    /// The kernel is told by a thread of its own: it may wait for pages that tasks are filling.
-    private func invalidate(_ number: UInt64, _ what: KernelCache.Staleness) async {
-        guard !isOver.withLock({ $0 }) else { return }
-        await withCheckedContinuation { (done: CheckedContinuation<Void, Never>) in
-            notices.async { [self, thread = InvalidatingThread.current] in
-                thread?.begin()
-                atoll_name_thread(Self.invalidatingThreadName)
-                if let session { send(what, of: number, to: session) }
-                atoll_name_thread("atoll")
-                done.resume()
-            }
-        }
-    }
-
-    private func send(_ what: KernelCache.Staleness, of number: UInt64, to session: OpaquePointer) {
+    /// Blocks its thread until the kernel has the lock that the invalidation needs.
+    private func send(_ what: KernelCache.Staleness, of number: UInt64) {
+        guard let session, !hasEnded else { return }
+        atoll_name_thread(Self.invalidatingThreadName)
+        defer { atoll_name_thread("atoll") }
         switch what {
         case .content: files.pages.invalidatingPages(of: number) { fuse_lowlevel_notify_inval_inode(session, number, 0, 0) }
         case .pages(let range): fuse_lowlevel_notify_inval_inode(session, number, off_t(range.lowerBound), off_t(range.count))

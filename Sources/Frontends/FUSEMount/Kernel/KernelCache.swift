@@ -23,6 +23,8 @@ final class KernelCache: Sendable {
     private let turns = Turns()
     /// The latest invalidation of outgrown pages, by node.
     private let outgrown = Mutex<[UInt64: Flight]>([:])
+    /// The names that `expireInBackground` has yet to begin, by directory. A directory has an entry for as long as its task runs.
+    private let expiring = Mutex<[UInt64: [Place: (number: UInt64, asked: UInt64)]]>([:])
 
     init(_ inodes: Inodes) { self.inodes = inodes }
 
@@ -110,6 +112,30 @@ final class KernelCache: Sendable {
             let began = inodes.tick()
             await invalidate(place)
             inodes.with { $0.didExpire(place, of: number, asked: asked, began: began) }
+        }
+    }
+
+    /// As `expire`, for a request that holds the directory's lock. Each name is queued once, and each directory has one task.
+    func expireInBackground(_ places: [Place], of number: UInt64, asked: UInt64) {
+        for place in places {
+            let isFirst = expiring.withLock { expiring -> Bool in
+                let isFirst = expiring[place.parent] == nil
+                expiring[place.parent, default: [:]][place] = (number: number, asked: asked)
+                return isFirst
+            }
+            if isFirst { Task.immediate { await self.expireQueuedNames(in: place.parent) } }
+        }
+    }
+
+    private func expireQueuedNames(in directory: UInt64) async {
+        while true {
+            let names = expiring.withLock { expiring -> [Place: (number: UInt64, asked: UInt64)] in
+                let names = expiring.removeValue(forKey: directory) ?? [:]
+                if !names.isEmpty { expiring[directory] = [:] }
+                return names
+            }
+            if names.isEmpty { return }
+            for (place, stale) in names { await expire([place], of: stale.number, asked: stale.asked) }
         }
     }
 
