@@ -37,6 +37,32 @@ import Testing
         #expect(asked.entries <= count / 4 * 5 + 512, "\(asked.entries) entries came")
     }
 
+    /// The kernel takes most entries of a large directory without attributes, and a program may seek past some.
+    @Test(arguments: [false, true]) func onlyNamesThatAreGoneAreExpired(seeks: Bool) async throws {
+        let directory = ManyFiles(600)
+        var options = MountOptions(kind: .nfs, source: "nfs/test")
+        options.attributeSeconds = 3_600
+        let mount = MountedFiles(endpoint: directory, options: options)
+        for file in directory.files { _ = mount.give(file.attributes, at: Place(parent: NodeTable.root, name: file.name)) }
+        var attributes = directory.files[0].attributes
+        attributes.inode = InodeID(9_999)
+        let gone = Place(parent: NodeTable.root, name: Array("gone".utf8))
+        _ = mount.give(attributes, at: gone)
+        let (effects, record) = AsyncStream.makeStream(of: NodeTable.Effect.self)
+        mount.inodes.perform.set { record.yield($0) }
+
+        let open = try mount.openDirectory(NodeTable.root)
+        var offset: UInt64 = 2
+        while let last = try await mount.entries(open, after: offset).last {
+            offset = seeks ? max(last.offset, directory.files[550].cookie) : last.offset
+        }
+        record.finish()
+        var expired: [Place] = []
+        for await case .expire(_, let places, _) in effects { expired += places }
+        let expected: [Place] = seeks ? [] : [gone]
+        #expect(expired == expected)
+    }
+
     /// The first page is short, and those behind it are not.
     @Test func aListing() async throws {
         let directory = ManyFiles(5_000)

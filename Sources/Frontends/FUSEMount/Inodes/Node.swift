@@ -107,9 +107,19 @@ struct Node {
     /// When this mount last changed the file without getting its attributes. Replies to earlier requests may lack that change.
     private(set) var changedHere: UInt64 = 0
     /// When a name in this directory was last found to be gone or replaced.
-    var lostName: UInt64 = 0
+    var lostName: UInt64 {
+        get { isDirectory ? nameTick : 0 }
+        set { if isDirectory { nameTick = newValue } }
+    }
     /// When it was last the subject of a change here. Links and times change with its names, and with those in it.
     var touched: UInt64 = 0
+    /// When the latest page of a listing that has one of its names was requested. Not kept for directories.
+    var listed: UInt64 {
+        get { isDirectory ? 0 : nameTick }
+        set { if !isDirectory { nameTick = newValue } }
+    }
+    /// Shared by `lostName` and `listed`, to keep a node small.
+    private var nameTick: UInt64 = 0
     /// Whether it has ACLs, for as long as the kernel caches the attributes that said so.
     var lists: (until: ContinuousClock.Instant, access: Bool, default: Bool)?
 

@@ -39,15 +39,25 @@ extension NodeTable {
         children[directory]?.contains { node(at: Place(parent: directory, name: $0))?.isCached(at: now) == true } ?? false
     }
 
-    /// The cached names that a listing has not shown, if it ends with `page`. It was requested from tick `began` on.
+    /// Records that the names of a page exist. The kernel may take them without attributes, or not at all, which renews no node.
+    mutating func didList(_ page: DirectoryPage, of directory: UInt64) {
+        guard !page.isLast, children[directory] != nil else { return }
+        for entry in page.page {
+            guard let listed = number(at: Place(parent: directory, name: entry.name)) else { continue }
+            update(listed) { $0.listed = max($0.listed, page.asked) }
+        }
+    }
+
+    /// The cached names that a listing has not shown, if it ends with `page`. All its pages were requested from tick `began` on, and the
+    /// earlier ones were passed to `didList`.
     func missingNames(in directory: UInt64, endingWith page: DirectoryPage, began: UInt64, now: ContinuousClock.Instant)
         -> [(place: Place, node: UInt64)]
     {
         guard page.isLast, let known = children[directory] else { return [] }
         return known.subtracting(page.page.lazy.map(\.name)).compactMap { name in
             let place = Place(parent: directory, name: name)
-            guard let node = node(at: place), node.isCached(at: now), max(node.known, node.touched) < began else { return nil }
-            // Earlier pages have renewed their entries, unless the table was full. Dropping a valid directory would break a process in it.
+            guard let node = node(at: place), node.isCached(at: now), max(node.known, node.touched, node.listed) < began else { return nil }
+            // A name that is created between two pages may be in neither. Dropping a valid directory would break a process in it.
             return page.begin == 0 || !node.isDirectory ? (place, node.number) : nil
         }
     }

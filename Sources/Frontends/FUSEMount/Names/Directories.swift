@@ -41,7 +41,7 @@ final class Directories: Sendable {
         let node: UInt64
         var last = DirectoryPage()
         var snapshot: Snapshot?
-        /// `DirectoryPage.asked` of its first page.
+        /// `DirectoryPage.asked` of its first page. Zero after a seek, because the listing may then skip names.
         var began: UInt64 = 0
         /// The first page, if the open has fetched it.
         var early: DirectoryPage?
@@ -109,11 +109,13 @@ final class Directories: Sendable {
             if cookie == 0 { await hiddenNames.awaitRemovals(in: node.inode) }
             (page, snapshot) = try await self.page(of: node, after: cookie, in: cookie == 0 ? nil : listing.snapshot)
         }
-        let began = cookie == 0 ? page.asked : listing.began
+        let continues = listing.last.rest(after: cookie) != nil
+        let began: UInt64 = cookie == 0 ? page.asked : continues ? listing.began : 0
         state.withLock {
             if $0.open[open] != nil { $0.open[open] = Listing(node: node.number, last: page, snapshot: snapshot, began: began) }
         }
         inodes.with { table in
+            table.didList(page, of: node.number)
             let missing = table.missingNames(in: node.number, endingWith: page, began: began, now: .now)
             table.effects += missing.map { .expire($0.node, [$0.place], asked: began) }
         }
