@@ -78,9 +78,10 @@ extension APIClient: SessionServer {
             call.timeout = within
             return call
         }
-        let observed = observer == nil ? ObservedCall(observer: nil, number: 0) : observe(call())
+        let observed = observer == nil && watch == nil ? ObservedCall() : observe(call())
         defer { observed.end() }
         return try await repeating(operation.mayBeSentAgain, observed) { () async throws(FileFailure) in
+            try watch?.admit(operation.object)
             let bound = bound(within)
             let longest = options.end.map { $0 - .now } ?? bound + slack
             do {

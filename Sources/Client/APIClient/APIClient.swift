@@ -53,24 +53,29 @@ package struct APIClient: Sendable {
     let http: HTTPClient
     let operations: OperationConnections?
     let observer: (any CallObserver)?
+    let watch: NodeWatch?
     let clocks: PeerClocks
     /// Whether each change carries its deadline, as it must when a node sends it for a client.
     package var sendsDeadlines = false
 
-    /// `observer` hears of every call.
+    /// `observer` hears of every call. `watch` may end all calls of this client, and of its siblings for the same node.
     package init(
         address: String, token: String, options: APIClientOptions = APIClientOptions(), trust: ClientTrust = ClientTrust(),
-        observer: (any CallObserver)? = nil
+        observer: (any CallObserver)? = nil, watch: NodeWatch? = nil
     ) {
-        self.init(address: address, bearer: BearerToken(token), options: options, trust: trust, observer: observer)
+        self.init(address: address, bearer: BearerToken(token), options: options, trust: trust, observer: observer, watch: watch)
     }
 
-    private init(address: String, bearer: BearerToken, options: APIClientOptions, trust: ClientTrust, observer: (any CallObserver)?) {
+    private init(
+        address: String, bearer: BearerToken, options: APIClientOptions, trust: ClientTrust, observer: (any CallObserver)?,
+        watch: NodeWatch?
+    ) {
         self.address = address
         self.bearer = bearer
         self.options = options
         self.trust = trust
         self.observer = observer
+        self.watch = watch
         clocks = PeerClocks()
         var configuration = HTTPClient.Configuration()
         // The TLS handshake takes a second round trip.
@@ -89,11 +94,13 @@ package struct APIClient: Sendable {
         operations =
             options.streamsOperations
             ? OperationConnections(address: address, token: bearer, trust: trust, connectTimeout: options.connectTimeout) : nil
+        watch?.add(self)
     }
 
     private init(address: String, token: String, sharing other: APIClient) {
         (self.address, options, http, operations, observer) = (address, other.options, other.http, nil, nil)
         (bearer, trust, clocks) = (BearerToken(token), other.trust, other.clocks)
+        watch = nil
     }
 
     /// A client that uses this one's connection pool. It ends with this one and needs no `shutdown`.
@@ -103,7 +110,8 @@ package struct APIClient: Sendable {
 
     /// A client of another node of the cluster, with the same token and CAs.
     package func sibling(_ address: String, options: APIClientOptions) -> APIClient {
-        APIClient(address: address, bearer: bearer, options: options, trust: trust, observer: nil)
+        let shared = address == self.address ? watch : nil
+        return APIClient(address: address, bearer: bearer, options: options, trust: trust, observer: nil, watch: shared)
     }
 
     package func shutdown() async {
@@ -195,6 +203,7 @@ package struct APIClient: Sendable {
 
     /// Sends once; an error status is thrown as its failure.
     func send(_ call: Call) async throws(FileFailure) -> HTTPClientResponse {
+        try watch?.admit(call.object)
         var request = HTTPClientRequest(url: APIAddress.origin(address) + call.path)
         request.tlsConfiguration = try trust.configuration(for: address)
         request.method = call.method

@@ -24,24 +24,31 @@ package protocol CallObserver: Sendable {
     func ended(_ number: UInt64)
 }
 
-/// A call as an observer knows it, if there is one.
+/// A call as the client's observer and its watch know it, if it has them.
 struct ObservedCall {
-    let observer: (any CallObserver)?
-    let number: UInt64
+    var observer: (any CallObserver)?
+    var number: UInt64 = 0
+    var watch: NodeWatch?
+    var tick: UInt64 = 0
 
     func willRepeat(after failure: FileFailure) { observer?.willRepeat(number, cause: failure.cause) }
-    func end() { observer?.ended(number) }
+
+    func end() {
+        observer?.ended(number)
+        watch?.endCall(tick)
+    }
 }
 
 extension APIClient {
     func observe(_ call: Call) -> ObservedCall {
-        guard let observer else { return ObservedCall(observer: nil, number: 0) }
+        let tick = watch?.beginCall() ?? 0
+        guard let observer else { return ObservedCall(watch: watch, tick: tick) }
         let bound = bound(of: call)
         let left = options.end.map { max(.zero, $0 - .now) }
         let pending = PendingCall(
             path: call.path, bound: bound, longest: left ?? bound + .seconds(5),
             repeatsFor: min(options.retryFor, left ?? options.retryFor),
             isUpload: call.deadline != nil)
-        return ObservedCall(observer: observer, number: observer.began(pending))
+        return ObservedCall(observer: observer, number: observer.began(pending), watch: watch, tick: tick)
     }
 }

@@ -61,6 +61,13 @@ package enum EndpointChoice {
         throw summary(addresses.compactMap { address in failures[address].map { (address, $0) } })
     }
 
+    /// Nil if none is ready. It probes a single endpoint too.
+    static func firstReady(among addresses: [String], in region: Region?, trust: ClientTrust, within bound: Duration) async -> String? {
+        let answers = await probe(addresses, in: region, trust: trust, within: bound)
+        guard case .ready? = answers.last else { return nil }
+        return addresses[answers.count - 1]
+    }
+
     /// The answers in the order of `addresses`, up to the first that is ready.
     private static func probe(_ addresses: [String], in region: Region?, trust: ClientTrust, within bound: Duration) async -> [Answer] {
         let options = APIClientOptions(timeout: bound, connectTimeout: bound, retryFor: .zero)

@@ -84,7 +84,7 @@ package struct BackupJob: Sendable {
 
     package func run(on cluster: any ClusterSelection, region: String?) async throws {
         try await resumable(operation) {
-            try await Connection.run(cluster, .region(region), operation) { try await run($0.client) }
+            try await Connection.run(cluster, .region(region), operation, whenStalled: StallRule.resuming()) { try await run($0.client) }
         }
     }
 

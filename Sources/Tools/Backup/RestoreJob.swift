@@ -45,7 +45,7 @@ package struct RestoreJob: Sendable {
         let items = try plan(manifest)
         try store.lockForRestore(manifest.id)
         try await resumable(operation) {
-            try await Connection.run(cluster, .region(region), operation) { connection in
+            try await Connection.run(cluster, .region(region), operation, whenStalled: StallRule.resuming()) { connection in
                 do {
                     try await restore(items, of: manifest.id, store, connection.client)
                 } catch let damage as Damage {

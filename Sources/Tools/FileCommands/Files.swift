@@ -12,10 +12,12 @@ package struct Files: FileSession {
     let client: APIClient
     let names: FailureNames
     let session: SessionID
+    let stallRule: StallRule?
     private var limit: Duration?
 
     init(_ connection: Connection, _ names: FailureNames, session: SessionID) {
         client = connection.client
+        stallRule = connection.stallRule
         self.names = names
         self.session = session
     }
@@ -87,6 +89,7 @@ package struct Files: FileSession {
     /// Commits a volume's staged changes; a network file system has none. The timeout grows with the number of `files`.
     func commit(_ kind: FilesystemKind, _ options: CommitOptions, files: Int = 0) async throws -> CommitReceipt? {
         guard kind == .volume else { return nil }
+        stallRule?.stopRepeating("outcome unknown: its commit had begun; check `atoll volume history \(names.name)` before retrying")
         let limit = Duration.milliseconds(min(120_000 + Int64(files), APILimits.timeoutMillisecondsMaximum))
         guard case .receipt(let receipt) = try await within(limit).perform(.commit(options)).value else { return nil }
         return receipt

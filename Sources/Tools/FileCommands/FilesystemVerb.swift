@@ -31,8 +31,17 @@ package struct FilesystemVerb: Sendable {
 
     package var operation: String { says ?? "\(kind.word) \(verb)" }
 
-    package func run<Result: Sendable>(_ body: (Connection) async throws -> Result) async throws -> Result {
-        try await Connection.run(target.cluster, .region(target.region), limit: target.limit, operation, body)
+    /// Without a `rule`, the command stays on its node.
+    package func run<Result: Sendable>(whenStalled rule: StallRule? = nil, _ body: (Connection) async throws -> Result) async throws
+        -> Result
+    {
+        try await Connection.run(target.cluster, .region(target.region), limit: target.limit, operation, whenStalled: rule, body)
+    }
+
+    /// For a command that changes files in its own session. A volume's changes have no effect before `Files.commit`.
+    func ruleForChanges() -> StallRule {
+        guard kind == .nfs else { return StallRule.repeating() }
+        return StallRule.failing("outcome unknown: some changes may have been applied; check with `atoll nfs ls` before retrying")
     }
 
     /// The file system of that name in the environment, or of that id.
@@ -94,9 +103,10 @@ package struct FilesystemVerb: Sendable {
 
     /// Connects, finds the file system `name` and runs `body` in a new session on it.
     package func session<Result: Sendable>(
-        on name: String, readOnly: Bool, version: VersionReference? = nil, _ body: (Files) async throws -> Result
+        on name: String, readOnly: Bool, version: VersionReference? = nil, whenStalled rule: StallRule? = nil,
+        _ body: (Files) async throws -> Result
     ) async throws -> Result {
-        try await run { connection in
+        try await run(whenStalled: rule) { connection in
             try await session(try await find(name, connection), connection, readOnly: readOnly, version: version, body)
         }
     }

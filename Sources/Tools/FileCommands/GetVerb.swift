@@ -4,6 +4,7 @@ import Console
 import FileAPI
 import FileService
 import Foundation
+import LocalCluster
 import NIOCore
 package import Primitives
 
@@ -57,7 +58,8 @@ package struct GetVerb: Sendable {
         guard hasDestination && !local.isEmpty && !remote.isEmpty || !options.deletes else {
             throw CommandFailure.usage(operation, "--delete", "it needs a destination and a source", hint: "name both directories")
         }
-        try await verb.session(on: name, readOnly: true, version: version) { files in
+        // A single file gets its name after the last request for it, so that download can start again.
+        try await verb.session(on: name, readOnly: true, version: version, whenStalled: StallRule.repeating()) { files in
             if local == "-" { return try await toOutput(files) }
             try await toDisk(files).show("Fetched", options)
         }
@@ -93,6 +95,11 @@ package struct GetVerb: Sendable {
         if !options.force, let blocked = tree.directories.first(where: { $0.local == .other }) {
             throw CommandFailure(operation, blocked.item.local.shown, "it is not a directory", hint: "add --force to replace it")
         }
+        // A second attempt would find the destination, and so refuse it or download into a subdirectory.
+        files.stallRule?.stopRepeating(
+            options.isDryRun
+                ? "nothing was changed; run the same command again"
+                : "completed downloads were kept; remove them, or download into the same place again with --force")
         return try await TreeDownload(tree, files, options).run()
     }
 
@@ -198,6 +205,7 @@ package struct GetVerb: Sendable {
         }
         let download = FileDownload(files, force: false, total: found.reduce(0) { $0 + $1.attributes.size })
         defer { download.progress.end() }
+        files.stallRule?.stopRepeating("the output is incomplete; run the same command again")
         for item in found {
             try await files.names.run(item.remote) {
                 _ = try await download.read(item) { buffer in

@@ -2,6 +2,7 @@ import APISchema
 import Console
 package import FileAPI
 import FileService
+import LocalCluster
 package import Primitives
 
 /// `ls`, `rm` and `cp` of either kind.
@@ -27,7 +28,7 @@ extension FilesystemVerb {
     /// On a terminal a table; in a pipe the paths, one a line.
     package func list(_ name: String, _ text: String, version: VersionReference?, json: Bool) async throws {
         let path = try path(text)
-        try await run { connection in
+        try await run(whenStalled: StallRule.repeating()) { connection in
             let filesystem = try await find(name, connection)
             let entries = try await session(filesystem, connection, readOnly: true, version: version) { files in
                 let attributes = try await files.existing(path)
@@ -57,7 +58,7 @@ extension FilesystemVerb {
             throw CommandFailure.usage(
                 operation, text, "the root cannot be removed", hint: "`atoll \(kind.word) delete \(name)` deletes it all")
         }
-        try await run { connection in
+        try await run(whenStalled: ruleForChanges()) { connection in
             let filesystem = try await find(name, connection)
             let clock = ContinuousClock.now
             let receipt = try await session(filesystem, connection, readOnly: false) { files in
@@ -89,7 +90,7 @@ extension FilesystemVerb {
         }
         let sources = try texts.dropLast().map(path)
         let destination = try path(last)
-        try await run { connection in
+        try await run(whenStalled: ruleForChanges()) { connection in
             let filesystem = try await find(name, connection)
             let clock = ContinuousClock.now
             let receipt = try await session(filesystem, connection, readOnly: false) { files in

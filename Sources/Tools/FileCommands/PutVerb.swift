@@ -94,7 +94,7 @@ package struct PutVerb: Sendable {
     /// Uploads to the file system `name`, and prints the result.
     package func run(on name: String) async throws {
         try check()
-        try await verb.run { connection in
+        try await verb.run(whenStalled: stallRule()) { connection in
             let filesystem = try await verb.find(name, connection)
             if stages {
                 let session = try await StagedSessions(connection, operation).open(filesystem, to: .stage)
@@ -114,6 +114,14 @@ package struct PutVerb: Sendable {
             guard let receipt else { return stored.show("Wrote", options) }
             Receipts.show(receipt, since: start, json: options.json, upload: stored)
         }
+    }
+
+    /// A pipe cannot be read twice, and a dry run would print its list twice. A staging session exists only on its node.
+    private func stallRule() -> StallRule? {
+        if stages { return nil }
+        let readsPipe = sources.contains { $0 == "-" || FileStatus($0)?.isStream == true }
+        guard options.isDryRun || readsPipe && verb.kind == .volume else { return verb.ruleForChanges() }
+        return StallRule.failing("\(left); run the same command again")
     }
 
     private func publish(_ stored: TransferTotals, _ files: Files) async throws -> CommitReceipt? {

@@ -1,3 +1,4 @@
+import APIClient
 import FileAPI
 import FileService
 import NIOCore

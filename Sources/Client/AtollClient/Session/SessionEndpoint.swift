@@ -1,3 +1,4 @@
+import APIClient
 package import FileAPI
 package import FileService
 package import NIOCore

@@ -31,12 +31,15 @@ package struct Connection: Sendable {
     package let end: ContinuousClock.Instant?
     /// The addresses that the user has listed, if any.
     package var endpoints: [String] = []
+    /// Nil if the command stays on its node.
+    package var stallRule: StallRule?
 
     /// `end` bounds the whole command, in place of the bounds of its requests.
     private static func open(
-        _ options: any ClusterSelection, _ remote: RemoteEndpoint?, _ choice: Choice, _ end: ContinuousClock.Instant?, _ operation: String
+        _ options: any ClusterSelection, _ remote: RemoteEndpoint?, _ choice: Choice, _ end: ContinuousClock.Instant?, _ operation: String,
+        watch: NodeWatch?
     ) async throws -> Connection {
-        if let remote { return try await open(remote, choice, end, operation) }
+        if let remote { return try await open(remote, choice, end, operation, watch: watch) }
         let directory = ClusterDirectory(options)
         let cluster = try ClusterFile.require(directory, operation)
         var candidates = cluster.nodes
@@ -89,16 +92,16 @@ package struct Connection: Sendable {
 
     /// A client whose waits are told on standard error.
     private static func client(
-        _ address: String, _ token: String, _ node: String, _ end: ContinuousClock.Instant?, _ operation: String
+        _ address: String, _ token: String, _ node: String, _ end: ContinuousClock.Instant?, _ operation: String, watch: NodeWatch? = nil
     ) -> APIClient {
-        let watch = WaitWatch(operation: operation, node: node, address: address, token: token)
-        return APIClient(address: address, token: token, options: APIClientOptions(end: end), observer: watch)
+        let waits = WaitWatch(operation: operation, node: node, address: address, token: token)
+        return APIClient(address: address, token: token, options: APIClientOptions(end: end), observer: waits, watch: watch)
     }
 
     private static func open(
-        _ remote: RemoteEndpoint, _ choice: Choice, _ end: ContinuousClock.Instant?, _ operation: String
+        _ remote: RemoteEndpoint, _ choice: Choice, _ end: ContinuousClock.Instant?, _ operation: String, watch: NodeWatch?
     ) async throws -> Connection {
-        let client = client(remote.address, remote.token, remote.address, end, operation)
+        let client = client(remote.address, remote.token, remote.address, end, operation, watch: watch)
         guard case .region(let region?) = choice else {
             return Connection(client: client, region: "", directory: nil, node: remote.address, end: end, endpoints: remote.listed)
         }
@@ -117,14 +120,44 @@ package struct Connection: Sendable {
         return Connection(client: client, region: region, directory: nil, node: remote.address, end: end, endpoints: remote.listed)
     }
 
-    /// Runs `body` with a connection, and ends it.
+    /// Runs `body` with a connection, and ends it. With a `rule` and several endpoints, it leaves a node that stops being ready, and
+    /// may then run `body` again on another. It leaves each node once at most.
     package static func run<Result: Sendable>(
-        _ options: any ClusterSelection, _ choice: Choice, limit: Duration? = nil, _ operation: String,
+        _ options: any ClusterSelection, _ choice: Choice, limit: Duration? = nil, _ operation: String, whenStalled rule: StallRule? = nil,
         _ body: (Connection) async throws -> Result
     ) async throws -> Result {
         let end = limit.map { ContinuousClock.now + $0 }
-        let remote = try await RemoteEndpoint.named(by: options, in: choice.region, limit: limit, operation)
-        let connection = try await open(options, remote, choice, end, operation)
+        var remote = try await RemoteEndpoint.named(by: options, in: choice.region, limit: limit, operation)
+        var unused: [String] = rule == nil ? [] : remote?.listed ?? []
+        while true {
+            var watch: NodeWatch?
+            if let current = remote {
+                unused.removeAll { $0 == current.address }
+                let region = choice.region.map { EndpointChoice.Region($0, token: current.token) }
+                if !unused.isEmpty { watch = NodeWatch(address: current.address, others: unused, in: region) }
+            }
+            let watching: Task<Void, Never>? = watch.map { watch in Task { await watch.run() } }
+            defer { watching?.cancel() }
+            do {
+                var connection = try await open(options, remote, choice, end, operation, watch: watch)
+                connection.stallRule = rule
+                return try await use(connection, to: remote, limit: limit, operation, body)
+            } catch {
+                guard let stalled = remote, let successor = watch?.successor else { throw error }
+                let cause = "\(stalled.address) is no longer ready (its disk has stalled, or it is cut off or down)"
+                if let advice = rule?.advice { throw CommandFailure(operation, "", cause, hint: advice, isTemporary: true) }
+                let line = "warning: \(cause); starting again on \(successor)"
+                Terminal.error((Terminal.errorIsTerminal ? "\r\u{1b}[K" : "") + Terminal.escaped(line))
+                remote = RemoteEndpoint(address: successor, token: stalled.token, source: stalled.source, listed: stalled.listed)
+            }
+        }
+    }
+
+    /// Runs `body`, and ends the connection.
+    private static func use<Result: Sendable>(
+        _ connection: Connection, to remote: RemoteEndpoint?, limit: Duration?, _ operation: String,
+        _ body: (Connection) async throws -> Result
+    ) async throws -> Result {
         // Bytes that flow are bounded by no request: what is not over then is ended.
         let cancelTimer = connection.end.map { Interruption.enforce(limit ?? .zero, after: $0 - .now + .milliseconds(500), operation) }
         defer { cancelTimer?() }

@@ -4,6 +4,7 @@ import BucketImport
 import Console
 import FileAPI
 import FileCommands
+import LocalCluster
 import MountHost
 
 struct RegionOptions: ParsableArguments {
@@ -96,7 +97,7 @@ struct VolumeImport: AsyncParsableCommand {
         let verb = target.subcommand(.volume, "import")
         guard let directory = FilePath(path) else { throw CommandFailure.usage(verb.operation, path, "a path cannot contain \"..\"") }
         let options = ImportJob.Options(message: message, isAnonymous: noSignRequest, skipsArchived: skipArchived, json: output.json)
-        try await verb.run { connection in
+        try await verb.run(whenStalled: StallRule.resuming()) { connection in
             let volume = try await verb.find(name, connection)
             try await FailureNames(volume, verb.operation).run {
                 try await ImportJob.run(source, into: volume.id, at: directory, connection, options)
