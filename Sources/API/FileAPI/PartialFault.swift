@@ -1,8 +1,9 @@
 /// A fault that leaves a node alive for gossip, as one node sees it.
 package struct PartialFault: Hashable, Sendable {
     /// The raw values appear in JSON and in metrics.
-    package enum Kind: String, Sendable {
+    package enum Kind: String, CaseIterable, Sendable {
         case stalledDisk = "stalled_disk"
+        case slowDisk = "slow_disk"
         case cutLink = "cut_link"
     }
 
@@ -17,9 +18,13 @@ package struct PartialFault: Hashable, Sendable {
         (self.kind, self.node, self.peer, self.relay) = (kind, node, peer, relay)
     }
 
+    /// Whether some requests may wait until the fault ends.
+    package var isCritical: Bool { kind == .stalledDisk || kind == .cutLink && relay == nil }
+
     package var condition: String {
         switch kind {
         case .stalledDisk: "the disk of \(node) is stalled"
+        case .slowDisk: "the disk of \(node) is much slower than those of other nodes"
         case .cutLink: "\(node) cannot connect to \(peer ?? "a peer")" + (relay.map { ", and relays through \($0)" } ?? "")
         }
     }
@@ -27,6 +32,7 @@ package struct PartialFault: Hashable, Sendable {
     package var advice: String {
         switch kind {
         case .stalledDisk: "check that disk; the node resumes when it recovers"
+        case .slowDisk: "check or replace that disk; writes avoid the node where they can"
         case .cutLink: "check the network between them, the peer port's firewall rules, and both nodes' logs"
         }
     }

@@ -84,6 +84,7 @@ package enum NodeNotice: Sendable, Hashable {
     /// Messages to a peer take another relay, or have none left.
     case relay(to: NodeID, through: NodeID?)
     case disk(of: NodeID, isStalled: Bool)
+    case slowDisk(of: NodeID, isSlow: Bool, syncMilliseconds: Int)
     case groupStarted(GroupID, FilesystemID?)
     case groupRemoved(GroupID)
     /// A replica has halted; reported once. The node and its other groups keep running.

@@ -33,6 +33,8 @@ package enum Event: Sendable {
     case disk(capacity: UInt64, free: UInt64)
     /// The verdict of the host's `StallDetector` has changed.
     case diskStalled(Bool)
+    /// The result of the host's `SyncMeter`: when it changes, and every second while it is not zero.
+    case diskMeasured(SyncTime)
     case gossip(from: Endpoint, Boxed<SWIMPacket>)
     indirect case syncRequest(SyncToken, SyncPayload)
     indirect case syncReply(SyncID, SyncPayload)

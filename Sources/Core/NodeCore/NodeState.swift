@@ -97,6 +97,7 @@ package struct NodeState {
         case .peerAccepted(let peer): node.resendCalls(to: peer)
         case .peerLost(let peer): peerLost(peer)
         case .diskStalled(let isStalled): ownDiskChanged(isStalled: isStalled)
+        case .diskMeasured(let time): ownDiskMeasured(time)
         case .disk, .gossip, .syncRequest, .syncReply, .syncFailed, .leave: gossip(event)
         case .joinRequest(let token, let from, let request): admission.serveJoin(token, from: from, request, &node)
         case .disowned(let peer): admission.wasDisowned(by: peer, &node)

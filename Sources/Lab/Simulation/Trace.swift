@@ -77,6 +77,7 @@ extension Event {
         case .peerAccepted: 42
         case .message(_, .relayed, _): 43
         case .diskStalled: 44
+        case .diskMeasured: 45
         }
     }
 

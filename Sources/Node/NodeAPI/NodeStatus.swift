@@ -120,6 +120,8 @@ package struct NodeStatus: Sendable {
     package var supportedFeatureLevel = FeatureLevel.newest
     package var certificateExpiry: CertificateExpiry?
     package var isDiskStalled = false
+    /// The nodes whose disks are slow; possibly this one.
+    package var slowNodes: [NodeID] = []
     /// Collected with any `Detail`.
     package var partialFaults: [PartialFault] = []
     package var timeline: [TimelineEntry] = []

@@ -62,7 +62,7 @@ extension [PartialFault] {
     var metrics: [NodeStatus.Metric] {
         prefix(100).map {
             NodeStatus.Metric(
-                name: "atoll_partial_fault", help: "1 for this node's stalled disk, and for each live peer that it cannot connect to.",
+                name: "atoll_partial_fault", help: "1 for this node's stalled or slow disk, and for each of its cut or flapping links.",
                 kind: .gauge, labels: [("kind", $0.kind.rawValue), ("peer", $0.peer ?? "")], value: 1)
         }
     }

@@ -154,6 +154,9 @@ final class EffectInterpreter: Sendable {
         case .relay(let peer, let relay):
             logger.warning("no direct connection", metadata: ["to": "\(peer)", "relay": "\(relay?.description ?? "none")"])
         case .disk(let node, let isStalled): logger.warning("disk", metadata: ["of": "\(node)", "stalled": "\(isStalled)"])
+        case .slowDisk(let node, let isSlow, let milliseconds):
+            logger.warning(
+                isSlow ? "a disk is slow" : "a disk is no longer slow", metadata: ["of": "\(node)", "sync_ms": "\(milliseconds)"])
         case .groupStarted(let group, let filesystem):
             logger.info("group started", metadata: ["group": "\(group)", "filesystem": "\(filesystem?.description ?? "catalog")"])
         case .groupRemoved(let group): logger.info("group removed", metadata: ["group": "\(group)"])

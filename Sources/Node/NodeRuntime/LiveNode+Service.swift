@@ -222,7 +222,7 @@ extension LiveNode: NodeService {
 
     private func collectStatus(_ detail: NodeStatus.Detail?) async -> NodeStatus {
         let withDigests = detail == .digests
-        let view = await loop.read { $0.makeView(withDigests: withDigests) }
+        let (view, slowNodes) = await loop.read { ($0.makeView(withDigests: withDigests), $0.slowNodes) }
         let (phase, endpoints) = life.withLock { ($0.state, $0.endpoints) }
         let isHalted = view.groups.contains { $0.halt != nil }
         let state = phase == "ready" && isHalted ? "halted" : phase
@@ -237,12 +237,13 @@ extension LiveNode: NodeService {
         status.featureLevel = view.featureLevel
         status.certificateExpiry = certificates.expiry
         status.isDiskStalled = watchdog.isStalled
+        status.slowNodes = slowNodes
         if detail != nil {
             (status.outages, status.content, status.partialFaults) = await loop.read { ($0.outages, $0.contentAtRisk, $0.partialFaults) }
             if detail != .metrics { status.timeline = await loop.read { $0.timeline } }
         }
         if detail == .metrics {
-            let own = status.partialFaults.filter { $0.kind == .cutLink || status.isDiskStalled && $0.node == config.node.name }
+            let own = status.partialFaults.filter { $0.node == config.node.name }
             status.metrics = await metrics(view) + status.outages.metrics + status.content.metrics + own.metrics
         }
         if detail == .sizes { status.groups = await addingSizes(to: status.groups) }

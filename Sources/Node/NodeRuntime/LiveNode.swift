@@ -147,7 +147,7 @@ package final class LiveNode: Sendable {
             onHalt: { [weak self] in self?.halted($0) })
         life.withLock { $0.isDiskFull = { interpreter.isDiskFull } }
         loop.start { interpreter.interpret($0) }
-        watchdog.start(activity: { interpreter.diskActivity }, onChange: { [loop] in loop.post(.diskStalled($0)) })
+        watchdog.start(activity: { interpreter.diskActivity }, post: { [loop] in loop.post($0) })
         let directories = PeerDirectories(directory, known: parts.peerDirectories, network: network, logger: logger)
         removedPeers.start(loop: loop, network: network, directories: directories, clock: clock, logger: logger)
         bucket?.start(directory: directory.store) { [weak self] in self?.failed($0) }

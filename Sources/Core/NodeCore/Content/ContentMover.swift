@@ -25,7 +25,7 @@ struct ContentMover {
 
     /// Begins to copy chunks that are durable here. Returns the placement's id.
     mutating func place(_ chunks: [ChunkReference], of group: GroupID, _ node: inout NodeServices) -> UInt64? {
-        guard !chunks.isEmpty, let wanted = node.placement(of: group) else { return nil }
+        guard !chunks.isEmpty, let wanted = node.placementForWrites(of: group) else { return nil }
         node.touches.record(chunks, for: group, now: node.now)
         let counts = countsOwnCopy(of: group, wanted, node)
         return pusher.place(

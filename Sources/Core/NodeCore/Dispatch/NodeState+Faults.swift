@@ -1,11 +1,11 @@
 import Catalog
 import Consensus
 import Membership
-import Primitives
+package import Primitives
 
-// Reacts to cut links and stalled disks, which gossip does not detect. See docs/internals/cluster.md#partial-failures.
+// Reacts to faulty links and disks, which gossip does not detect. See docs/internals/cluster.md#partial-failures.
 extension NodeState {
-    static var stalledLabel: MemberLabel { MemberLabel("disk", "stalled") }
+    package var slowNodes: [NodeID] { node.slowDisks.nodes }
 
     /// Runs every second.
     mutating func superviseFaults() {
@@ -15,7 +15,11 @@ extension NodeState {
             if status == .left, !node.routes.relayed.contains(peer) { node.routes.forget(peer) }
             node.probeRelays(to: peer)
         }
-        for peer in node.stalledNodes where peer != node.settings.id { noteDisk(of: peer) }
+        for peer in node.stalledNodes + node.slowDisks.nodes { noteDisk(of: peer) }
+        if node.judgeOwnDisk() {
+            announceDisk()
+            preferWorkingLeaders()
+        }
         shedLeaderships()
         node.recordFaults()
     }
@@ -57,21 +61,25 @@ extension NodeState {
     // MARK: Disks
 
     mutating func ownDiskChanged(isStalled: Bool) {
-        setStalled(node.settings.id, isStalled)
-        if let facts = node.swim.member(node.settings.id)?.facts { publish(facts, isUrgent: true) }
+        if node.setStalled(node.settings.id, isStalled) { preferWorkingLeaders() }
+        announceDisk()
         shedLeaderships()
+    }
+
+    mutating func ownDiskMeasured(_ time: SyncTime) {
+        if exchange(&node.slowDisks.ownTime, with: time).milliseconds != time.milliseconds { announceDisk() }
+    }
+
+    private mutating func announceDisk() {
+        if let facts = node.swim.member(node.settings.id)?.facts { publish(facts, isUrgent: true) }
     }
 
     /// Call when gossip has news of a peer.
     mutating func noteDisk(of peer: NodeID) {
-        guard peer != node.settings.id else { return }
-        setStalled(peer, node.swim.member(peer).map { $0.status.isPresent && $0.facts.labels.contains(Self.stalledLabel) } ?? false)
+        if peer != node.settings.id, node.followDiskLabels(of: peer) { preferWorkingLeaders() }
     }
 
-    private mutating func setStalled(_ peer: NodeID, _ isStalled: Bool) {
-        guard node.stalledNodes.contains(peer) != isStalled else { return }
-        node.stalledNodes = isStalled ? (node.stalledNodes + [peer]).sorted() : node.stalledNodes.filter { $0 != peer }
-        node.emit(.publish(.disk(of: peer, isStalled: isStalled)))
+    private mutating func preferWorkingLeaders() {
         for id in node.groups.keys where node.raft.contains(id) {
             if let record = node.catalog.filesystem(of: id) { preferLeaders(record) }
         }
@@ -79,12 +87,12 @@ extension NodeState {
 
     /// A group that needs this node for its majority keeps its leader, which can still serve reads.
     private mutating func shedLeaderships() {
-        guard node.isDiskStalled else { return }
+        guard node.isDiskStalled || node.isSlow(node.settings.id) else { return }
         for id in node.groups.keys(where: { $0.isLeader }) {
             guard let status = node.raft.status(id), status.role == .leader, status.transferTarget == nil else { continue }
             let voters = status.configuration.voters
-            guard voters.count(where: node.isResponsive) * 2 > voters.count, let heir = self.heir(of: id, status) else { continue }
-            driveRaft(.group(id, .transferLeadership(to: heir)))
+            guard voters.count(where: node.isBetterOff) * 2 > voters.count, let heir = node.heir(of: id, status) else { continue }
+            if node.isBetterOff(heir) { driveRaft(.group(id, .transferLeadership(to: heir))) }
         }
     }
 }

@@ -16,7 +16,7 @@ extension NodeState {
                 isOver = false
                 continue
             }
-            guard let heir = self.heir(of: id, status) else { continue }
+            guard let heir = node.heir(of: id, status) else { continue }
             isOver = false
             driveRaft(.group(id, .transferLeadership(to: heir)))
         }
@@ -27,17 +27,19 @@ extension NodeState {
             node.emit(.startTimer(.handOver, generation: 0, at: node.now + .milliseconds(50)))
         }
     }
+}
 
+extension NodeServices {
     func heir(of id: GroupID, _ status: RaftStatus) -> NodeID? {
-        let home = id == .catalog ? node.catalog.catalogPlan?.home : node.catalog.filesystem(of: id)?.leaderRegion
+        let home = id == .catalog ? catalog.catalogPlan?.home : catalog.filesystem(of: id)?.leaderRegion
         let ready = status.peers.filter { peer in
             status.configuration.voters.contains(peer.id) && peer.isReachable && peer.state == .replicate
-                && node.isResponsive(peer.id)
+                && isResponsive(peer.id)
         }
         return ready.max { rank($0, home) < rank($1, home) }?.id
     }
 
-    private func rank(_ peer: RaftStatus.Peer, _ home: RegionID?) -> (Int, UInt64, UInt64) {
-        (node.region(of: peer.id) == home ? 1 : 0, peer.match, .max - peer.id.rawValue)
+    private func rank(_ peer: RaftStatus.Peer, _ home: RegionID?) -> (Int, Int, UInt64, UInt64) {
+        (isSlow(peer.id) ? 0 : 1, region(of: peer.id) == home ? 1 : 0, peer.match, .max - peer.id.rawValue)
     }
 }

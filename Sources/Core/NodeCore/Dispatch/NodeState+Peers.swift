@@ -154,13 +154,13 @@ extension NodeState {
         }
     }
 
-    /// Facts replace those that still wait to be sent, so each update carries the labels.
+    /// Facts replace those that still wait to be sent, so each update carries the labels, sorted by key.
     mutating func publish(_ facts: MemberFacts, isUrgent: Bool = false) {
         var facts = facts
-        let labels = maintenance.gossipLabels(node) + surveyor.gossipLabels + (node.isDiskStalled ? [Self.stalledLabel] : [])
+        let labels = maintenance.gossipLabels(node) + surveyor.gossipLabels + node.diskLabels
         if var record = node.swim.member(node.settings.id) {
             record.facts = facts
-            record.facts.labels = labels
+            record.facts.labels = MemberFacts(labels: labels).labels
             if record.problem == nil { facts = record.facts }
         }
         driveSWIM(.updateFacts(facts, isUrgent: isUrgent))

@@ -68,13 +68,14 @@ extension NodeServices {
     /// Whether a peer can be expected to answer promptly.
     func isResponsive(_ peer: NodeID) -> Bool { swim.member(peer)?.status == .alive && !stalledNodes.contains(peer) }
 
-    /// The stalled disks of the cluster, and this node's cut links with the relays that `group` may use.
+    /// The stalled and slow disks of the cluster, and this node's cut links with the relays that `group` may use.
     func partialFaults(for group: GroupID?) -> [PartialFault] {
         let disks = stalledNodes.map { PartialFault(kind: .stalledDisk, node: nodeName($0)) }
+        let slow = slowDisks.nodes.filter { !stalledNodes.contains($0) }.map { PartialFault(kind: .slowDisk, node: nodeName($0)) }
         let links = routes.disconnected.filter(\.value.isCut).map { peer, _ in
             PartialFault(
                 kind: .cutLink, node: nodeName(settings.id), peer: nodeName(peer), relay: relay(to: peer, for: group).map(nodeName))
         }
-        return disks + links
+        return disks + slow + links
     }
 }

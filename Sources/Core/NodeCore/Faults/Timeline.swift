@@ -8,6 +8,7 @@ struct Timeline {
     /// A fault that lasts. Its beginning and its end are entries.
     enum Condition: Hashable {
         case stalledDisk(NodeID)
+        case slowDisk(NodeID)
         case cutLink(to: NodeID)
         case absent(NodeID)
         case noMajority
@@ -72,6 +73,9 @@ extension NodeServices {
                 // Gossip forgets the disk of a node that is gone.
                 guard holds || swim.isPresent(peer) else { continue }
                 timeline.add(kind, "The disk of ", nodeName(peer), holds ? " stalled" : " recovered", at: time)
+            case .slowDisk(let peer):
+                guard holds || swim.isPresent(peer) else { continue }
+                timeline.add(kind, "The disk of ", nodeName(peer), holds ? " became slow" : " no longer counts as slow", at: time)
             case .cutLink(let peer):
                 guard swim.isPresent(peer) else { continue }
                 let verb = holds ? " lost its connection to " : " regained its connection to "
@@ -90,7 +94,7 @@ extension NodeServices {
         let leader = groups.with(.catalog) { $0.leader } ?? nil
         let hasLeader = leader.map { swim.isPresent($0) } ?? false
         timeline.secondsWithoutLeader = hasLeader ? 0 : timeline.secondsWithoutLeader + 1
-        var current = stalledNodes.map(Timeline.Condition.stalledDisk)
+        var current = stalledNodes.map(Timeline.Condition.stalledDisk) + slowDisks.nodes.map(Timeline.Condition.slowDisk)
         for (peer, route) in routes.disconnected where route.isCut || timeline.conditions.contains(.cutLink(to: peer)) {
             current.append(.cutLink(to: peer))
         }

@@ -29,10 +29,13 @@ enum ReplicaFreshness {
     }
 
     /// The nodes to which the HTTP API and the S3 gateway forward a volume's requests. A node whose disk is stalled cannot catch up, so it
-    /// leaves them to any working replica.
+    /// leaves them to any working replica. A slow one leaves them only to its own region, because its reads may be faster than remote ones.
     static func substitutes(for volume: FilesystemID, _ node: NodeServices) -> [NodeID] {
-        guard node.isDiskStalled else { return betterNeighbours(for: volume, node) }
-        return node.catalogRecord(volume)?.plan.replicas.map(\.node).filter(node.isResponsive) ?? []
+        if node.isDiskStalled { return node.catalogRecord(volume)?.plan.replicas.map(\.node).filter(node.isResponsive) ?? [] }
+        let ahead = betterNeighbours(for: volume, node)
+        // Without a leader, the neighbours may be behind this replica.
+        guard node.isSlow(node.settings.id), let group = node.group(of: volume), node.raft.leader(of: group) != nil else { return ahead }
+        return neighbours(in: group, node).filter(node.isBetterOff)
     }
 
     /// The neighbours that are ahead, if no leader is known.

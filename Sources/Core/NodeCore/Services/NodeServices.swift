@@ -31,6 +31,7 @@ struct NodeServices {
     /// The nodes whose disks are stalled, by id; possibly this one.
     var stalledNodes: [NodeID] = []
     var isDiskStalled: Bool { stalledNodes.contains(settings.id) }
+    var slowDisks = SlowDisks()
 
     var raft: MultiRaft
     var groups = OrderedTable<GroupID, HostedGroup>()

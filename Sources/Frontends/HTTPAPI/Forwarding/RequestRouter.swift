@@ -123,8 +123,9 @@ extension APIRoute {
 extension NodeStatus {
     /// Nearest first. Nodes that gossip has declared dead are left out, and suspects come last.
     package func liveMembers(among nodes: [NodeID]) -> [NodeStatus.Member] {
-        func rank(_ member: NodeStatus.Member) -> (Int, Int, Duration) {
-            (member.status == "alive" ? 0 : 1, member.region == region ? 0 : 1, member.roundTrip ?? .seconds(1))
+        func rank(_ member: NodeStatus.Member) -> (Int, Int, Int, Duration) {
+            let slowness = slowNodes.contains(member.id) ? 1 : 0
+            return (member.status == "alive" ? 0 : 1, member.region == region ? 0 : 1, slowness, member.roundTrip ?? .seconds(1))
         }
         return members.filter { nodes.contains($0.id) && ["alive", "suspect"].contains($0.status) }
             .sorted { rank($0) < rank($1) }

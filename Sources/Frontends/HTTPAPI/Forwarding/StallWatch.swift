@@ -40,7 +40,10 @@ struct StallWatch: Sendable {
         while (try? await Task.sleep(for: .seconds(1))) != nil {
             var id = try? request.filesystemID()
             if id == nil, let session = try? request.namedSession() { id = await service.filesystem(ofSession: session) }
-            if let id, id.kind == .volume, await !service.substitutes(for: id).isEmpty { return }
+            guard let id, id.kind == .volume, await !service.substitutes(for: id).isEmpty else { continue }
+            // A disk that is only slow finishes the request.
+            let status = await service.status()
+            if status.isDiskStalled || !status.slowNodes.contains(status.node) { return }
         }
     }
 }

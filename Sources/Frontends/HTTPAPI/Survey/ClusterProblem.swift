@@ -103,12 +103,13 @@ struct ClusterProblem: Sendable, JSONEncodable {
     private static func ofPartialFaults(_ survey: ClusterSurvey) -> [ClusterProblem] {
         let all = survey.partialFaults
         return survey.nodes.flatMap { node in
-            [PartialFault.Kind.stalledDisk, .cutLink].compactMap { kind -> ClusterProblem? in
+            PartialFault.Kind.allCases.compactMap { kind -> ClusterProblem? in
                 let faults = all.filter { $0.kind == kind && $0.node == node.record.name }
                 guard let first = faults.first else { return nil }
-                let more = faults.count > 1 ? "; \(faults.count - 1) more of its links \(faults.count == 2 ? "is" : "are") cut" : ""
+                let state = kind == .cutLink ? "cut" : "flapping"
+                let more = faults.count > 1 ? "; \(faults.count - 1) more of its links \(faults.count == 2 ? "is" : "are") \(state)" : ""
                 return ClusterProblem(
-                    isCritical: faults.contains { $0.relay == nil }, message: "Degraded: \(first.condition)\(more).",
+                    isCritical: faults.contains { $0.isCritical }, message: "Degraded: \(first.condition)\(more).",
                     hint: first.advice.prefix(1).uppercased() + first.advice.dropFirst() + ".", node: node.record.id)
             }
         }

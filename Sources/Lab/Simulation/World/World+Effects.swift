@@ -83,7 +83,7 @@ extension World {
             checkReportedLoss(of: id, on: node)
         case .left: after(1_000_000, .hasLeft(node: node, life: hosts[node].life))
         case .member, .region, .groupStarted, .groupRemoved, .joined, .joinDelayed, .handedOver, .movePaused, .emptyingTrash, .spaceNeeded,
-            .relay, .disk:
+            .relay, .flappingLink, .disk, .slowDisk:
             break
         }
     }

@@ -5,7 +5,8 @@ import Primitives
 import Storage
 import Synchronization
 
-/// Detects a stalled disk by syncing one byte of an unlinked file in the data directory. An idle node writes nothing.
+/// Detects a stalled or slow disk by syncing one byte of an unlinked file in the data directory, once a second. An idle node with a
+/// healthy disk writes nothing.
 final class DiskWatchdog: Sendable {
     struct Activity {
         /// Whether anything waits that may need the disk.
@@ -15,6 +16,9 @@ final class DiskWatchdog: Sendable {
 
     private struct State {
         var detector = StallDetector()
+        var meter = SyncMeter()
+        var reported = SyncTime()
+        var bytesWritten: UInt64 = 0
         var isProbePending = false
         var completedLogWrites: UInt64 = 0
         var timer: (any DispatchSourceTimer)?
@@ -33,11 +37,11 @@ final class DiskWatchdog: Sendable {
 
     var isStalled: Bool { state.withLock { $0.detector.isStalled } }
 
-    func start(activity: @escaping @Sendable () -> Activity, onChange: @escaping @Sendable (_ isStalled: Bool) -> Void) {
+    func start(activity: @escaping @Sendable () -> Activity, post: @escaping @Sendable (Event) -> Void) {
         state.withLock { state in
             let timer = DispatchSource.makeTimerSource(queue: DispatchQueue(label: "atoll.disk-watchdog"))
             timer.schedule(deadline: .now() + .seconds(1), repeating: .seconds(1), leeway: .milliseconds(50))
-            timer.setEventHandler { [weak self] in if let isStalled = self?.tick(activity()) { onChange(isStalled) } }
+            timer.setEventHandler { [weak self] in for event in self?.tick(activity()) ?? [] { post(event) } }
             timer.activate()
             state.timer = timer
         }
@@ -50,18 +54,31 @@ final class DiskWatchdog: Sendable {
         probes.async { [self] in state.withLock { if $0.file >= 0 { close(exchange(&$0.file, with: -1)) } } }
     }
 
-    /// Returns the new verdict if it has changed.
-    private func tick(_ activity: Activity) -> Bool? {
-        state.withLock { state in
-            guard state.timer != nil else { return nil }
+    /// The bytes that this process has written to disks; 0 if the kernel does not count them.
+    private static func bytesWritten() -> UInt64 {
+        var usage = rusage()
+        guard getrusage(__rusage_who_t(RUSAGE_SELF.rawValue), &usage) == 0 else { return 0 }
+        return UInt64(clamping: usage.ru_oublock) * 512
+    }
+
+    private func tick(_ activity: Activity) -> [Event] {
+        let written = Self.bytesWritten()
+        return state.withLock { state -> [Event] in
+            guard state.timer != nil else { return [] }
+            let before = exchange(&state.bytesWritten, with: written)
+            state.meter.tick(bytesWritten: written - min(before, written))
             let hasAdvanced = exchange(&state.completedLogWrites, with: activity.completedLogWrites) != activity.completedLogWrites
             let hasChanged = state.detector.tick(isProbePending: state.isProbePending, hasLogAdvanced: hasAdvanced)
-            // A log that advances has shown that the disk works.
-            if !state.isProbePending, state.detector.isStalled || gate.isClosed || activity.isBusy && !hasAdvanced {
+            let isSuspect = state.detector.isStalled || state.meter.needsProbes || gate.isClosed
+            if !state.isProbePending, isSuspect || activity.isBusy || hasAdvanced {
                 state.isProbePending = true
                 probes.async { [self] in probe() }
             }
-            return hasChanged ? state.detector.isStalled : nil
+            var events: [Event] = hasChanged ? [.diskStalled(state.detector.isStalled)] : []
+            // It is repeated because a node that is still joining ignores it.
+            let time = state.meter.time
+            if exchange(&state.reported, with: time) != time || time.milliseconds > 0 { events.append(.diskMeasured(time)) }
+            return events
         }
     }
 
@@ -77,7 +94,12 @@ final class DiskWatchdog: Sendable {
             }
         }
         gate.pass()
+        let start = ContinuousClock.now
         if file >= 0, pwrite(file, "1", 1, 0) == 1 { fdatasync(file) }
-        state.withLock { ($0.file, $0.isProbePending) = (file, false) }
+        let milliseconds = Int((ContinuousClock.now - start).inNanoseconds / 1_000_000)
+        state.withLock { state in
+            (state.file, state.isProbePending) = (file, false)
+            state.meter.addProbe(milliseconds: milliseconds)
+        }
     }
 }

@@ -1,0 +1,47 @@
+import Membership
+import Primitives
+
+/// The disks that are much slower than the rest of the cluster's.
+///
+/// Each node gossips its sync time, compares it with those of its peers, and gossips its own verdict, so that all nodes agree. A disk is
+/// slow only if half of the nodes have a much faster one: where all disks are slow, there is nothing to gain by avoiding any.
+struct SlowDisks {
+    /// Older versions do not gossip their sync time, so a missing label does not show that their disk is fast.
+    static let wireVersion: UInt32 = 8
+    static let (factorToBegin, factorToStay) = (8, 4)
+    /// Peers that have become slow at the same moment report it within this time.
+    private static let secondsToBegin = 5
+    private static let timeKey = "sync_ms"
+    static var label: MemberLabel { MemberLabel("slow_disk", "1") }
+
+    /// By id; possibly this node.
+    var nodes: [NodeID] = []
+    var ownTime = SyncTime()
+    private var secondsSlow = 0
+
+    static func milliseconds(in facts: MemberFacts) -> Int {
+        facts.labels.first { $0.key == timeKey }.flatMap { Int($0.value) } ?? 0
+    }
+
+    func labels(of own: NodeID) -> [MemberLabel] {
+        (ownTime.milliseconds > 0 ? [MemberLabel(Self.timeKey, String(ownTime.milliseconds))] : [])
+            + (nodes.contains(own) ? [Self.label] : [])
+    }
+
+    /// Runs every second. Returns whether this node's disk is slow. One that is stalled does not become slow as well.
+    mutating func judge(_ own: NodeID, among members: () -> [MemberRecord], stalled: [NodeID]) -> Bool {
+        let wasSlow = nodes.contains(own)
+        let limit = ownTime.milliseconds / (wasSlow ? Self.factorToStay : Self.factorToBegin)
+        var isSlow = limit >= SyncMeter.resolution && (wasSlow || ownTime.isConfirmed && !stalled.contains(own))
+        if isSlow {
+            let present = members().filter { $0.status.isPresent }
+            let faster = present.count { peer in
+                peer.id != own && !stalled.contains(peer.id) && peer.facts.wireVersion >= Self.wireVersion
+                    && Self.milliseconds(in: peer.facts) <= limit
+            }
+            isSlow = faster > 0 && faster * 2 >= present.count
+        }
+        secondsSlow = isSlow ? secondsSlow + 1 : 0
+        return secondsSlow >= Self.secondsToBegin
+    }
+}
