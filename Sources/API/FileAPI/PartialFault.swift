@@ -5,6 +5,7 @@ package struct PartialFault: Hashable, Sendable {
         case stalledDisk = "stalled_disk"
         case slowDisk = "slow_disk"
         case cutLink = "cut_link"
+        case flappingLink = "flapping_link"
     }
 
     package let kind: Kind
@@ -26,6 +27,8 @@ package struct PartialFault: Hashable, Sendable {
         case .stalledDisk: "the disk of \(node) is stalled"
         case .slowDisk: "the disk of \(node) is much slower than those of other nodes"
         case .cutLink: "\(node) cannot connect to \(peer ?? "a peer")" + (relay.map { ", and relays through \($0)" } ?? "")
+        case .flappingLink:
+            "\(node) keeps losing its connection to \(peer ?? "a peer")" + (relay.map { ", and relays through \($0)" } ?? "")
         }
     }
 
@@ -34,6 +37,7 @@ package struct PartialFault: Hashable, Sendable {
         case .stalledDisk: "check that disk; the node resumes when it recovers"
         case .slowDisk: "check or replace that disk; writes avoid the node where they can"
         case .cutLink: "check the network between them, the peer port's firewall rules, and both nodes' logs"
+        case .flappingLink: "check the network between them, and whether either machine pauses"
         }
     }
 }

@@ -83,6 +83,7 @@ package enum NodeNotice: Sendable, Hashable {
     case region(RegionID, reachable: Bool)
     /// Messages to a peer take another relay, or have none left.
     case relay(to: NodeID, through: NodeID?)
+    case flappingLink(to: NodeID, isFlapping: Bool)
     case disk(of: NodeID, isStalled: Bool)
     case slowDisk(of: NodeID, isSlow: Bool, syncMilliseconds: Int)
     case groupStarted(GroupID, FilesystemID?)

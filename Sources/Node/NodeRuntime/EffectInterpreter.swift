@@ -153,6 +153,8 @@ final class EffectInterpreter: Sendable {
             logger.warning("region", metadata: ["of": "\(region)", "reachable": "\(reachable)"])
         case .relay(let peer, let relay):
             logger.warning("no direct connection", metadata: ["to": "\(peer)", "relay": "\(relay?.description ?? "none")"])
+        case .flappingLink(let peer, let isFlapping):
+            logger.warning(isFlapping ? "a link is flapping" : "a link is no longer flapping", metadata: ["to": "\(peer)"])
         case .disk(let node, let isStalled): logger.warning("disk", metadata: ["of": "\(node)", "stalled": "\(isStalled)"])
         case .slowDisk(let node, let isSlow, let milliseconds):
             logger.warning(

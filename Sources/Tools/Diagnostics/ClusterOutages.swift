@@ -22,15 +22,16 @@ package enum ClusterOutages {
         Set(rows.flatMap(\.partialFaults)).sorted { $0.condition < $1.condition }
     }
 
-    /// One sentence for each stalled disk, and one for all cut links from one region to another.
+    /// One sentence for each disk, and one for all links from one region to another that have the same fault.
     static func describePartialFaults(_ rows: [StatusRows.Row]) -> [(first: PartialFault, text: String)] {
         func region(_ name: String?) -> String { rows.first { $0.node.name == name }?.node.region ?? name ?? "" }
         let alike = Dictionary(grouping: partialFaults(rows)) { fault -> [String] in
-            fault.kind == .cutLink ? [region(fault.node), region(fault.peer), "\(fault.relay == nil)"] : [fault.node]
+            fault.peer != nil ? [fault.kind.rawValue, region(fault.node), region(fault.peer), "\(fault.relay == nil)"] : [fault.node]
         }
         return alike.values.sorted { $0[0].condition < $1[0].condition }.map { faults in
             let first = faults[0]
-            let count = faults.count > 1 ? " (\(faults.count) links from \(region(first.node)) to \(region(first.peer)) are cut)" : ""
+            let state = first.kind == .cutLink ? "cut" : "flapping"
+            let count = faults.count > 1 ? " (\(faults.count) links from \(region(first.node)) to \(region(first.peer)) are \(state))" : ""
             return (first, "\(first.condition)\(count); \(first.advice)")
         }
     }

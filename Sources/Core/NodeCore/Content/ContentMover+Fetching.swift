@@ -56,22 +56,25 @@ extension ContentMover {
         // Concurrent reads that exceed the caches evict each other's chunks. A surplus copy stays until it is collected.
         let mayCache = !isBackground && attempt < 3 || progress.background.isGateway
         do throws(Interrupt) {
-            try fetch(chunks, of: group, place, mayCache: mayCache, isBackground: isBackground, &node, &progress)
+            // A gateway or relay does not pass the request on to another relay.
+            let prefersRelay = !progress.background.isGateway
+            try fetch(
+                chunks, of: group, place, mayCache: mayCache, prefersRelay: prefersRelay, isBackground: isBackground, &node, &progress)
         } catch {
             guard case .failure(let failure) = error, failure.code == .unavailable,
                 try awaitRelay(chunks, of: group, Step(.fetch, number, in: .detour, attempt: 2 * attempt), &node, &progress)
             else { throw error }
             let again = Step(.fetch, number, in: .detour, attempt: 2 * attempt + 1)
-            try fetch(chunks, of: group, again, mayCache: mayCache, isBackground: isBackground, &node, &progress)
+            try fetch(chunks, of: group, again, mayCache: mayCache, prefersRelay: false, isBackground: isBackground, &node, &progress)
         }
     }
 
     private mutating func fetch(
-        _ chunks: [ChunkReference], of group: GroupID, _ place: Step, mayCache: Bool, isBackground: Bool, _ node: inout NodeServices,
-        _ progress: inout RequestProgress
+        _ chunks: [ChunkReference], of group: GroupID, _ place: Step, mayCache: Bool, prefersRelay: Bool, isBackground: Bool,
+        _ node: inout NodeServices, _ progress: inout RequestProgress
     ) throws(Interrupt) {
         _ = try node.step(place, &progress) { node, token in
-            let wants = self.wants(chunks, of: group, mayCache: mayCache, isBackground: isBackground, node)
+            let wants = self.wants(chunks, of: group, mayCache: mayCache, prefersRelay: prefersRelay, isBackground: isBackground, node)
             // The calling request is running, so a fetch that ends immediately is resolved after this run.
             let request = FetchEvent.request(
                 ChunkWaiterID(token.rawValue), wants, deadline: node.requests.current.deadline, isBackground: isBackground)
@@ -90,9 +93,9 @@ extension ContentMover {
 
     /// The sources of each chunk, without duplicates: its targets, nearest first; then the file system's other replicas, which may have
     /// kept what they read; then the remaining nodes. Nodes behind a cut link are left out.
-    private func wants(_ chunks: [ChunkReference], of group: GroupID, mayCache: Bool, isBackground: Bool, _ node: NodeServices)
-        -> [FetchWant]
-    {
+    private func wants(
+        _ chunks: [ChunkReference], of group: GroupID, mayCache: Bool, prefersRelay: Bool, isBackground: Bool, _ node: NodeServices
+    ) -> [FetchWant] {
         guard let record = node.catalog.filesystem(of: group) else { return chunks.map { FetchWant(chunk: $0, sources: []) } }
         var table = node.regionTable()
         let here = node.settings.region
@@ -128,7 +131,7 @@ extension ContentMover {
                 sources.insert(contentsOf: near, at: sources.firstIndex { $0.isWideArea || !table.isAlive($0.node) } ?? sources.count)
             }
             sources += others.filter { other in !sources.contains { $0.node == other.node } }
-            sources.removeAll { node.routes.relayed.contains($0.node) }
+            sources.removeAll { !node.mayFetch(from: $0.node, for: group, prefersRelay: prefersRelay) }
             var want = FetchWant(chunk: chunk, sources: sources)
             guard placement.isSpread else { return want }
             if mayCache, !placement.isTarget(node.settings.id, of: chunk.id) { want.cachedFor = group }

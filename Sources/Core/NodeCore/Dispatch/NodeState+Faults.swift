@@ -9,8 +9,10 @@ extension NodeState {
 
     /// Runs every second.
     mutating func superviseFaults() {
-        for peer in node.routes.disconnected.keys {
-            let status = node.swim.member(peer)?.status ?? .left
+        for peer in node.routes.detours.keys {
+            let member = node.swim.member(peer)
+            let status = member?.status ?? .left
+            if node.routes.endHoldDownIfDue(for: peer, run: member?.run, now: node.now) { mover.followRoutes(node) }
             if node.routes.beginRound(for: peer, isAlive: status == .alive, now: node.now) { relaysChanged(to: peer) }
             if status == .left, !node.routes.relayed.contains(peer) { node.routes.forget(peer) }
             node.probeRelays(to: peer)
@@ -53,8 +55,8 @@ extension NodeState {
         mover.followRoutes(node)
         let relay = node.relay(to: peer, for: nil)
         node.emit(.publish(.relay(to: peer, through: relay)))
-        guard let relay else { return peerUnreachable(peer) }
-        node.send(.rerouted, to: peer, through: relay)
+        guard relay != nil || node.routes.detours[peer]?.isConnected == true else { return peerUnreachable(peer) }
+        node.send(.rerouted, to: peer, through: relay ?? peer)
         peerReachable(peer)
     }
 

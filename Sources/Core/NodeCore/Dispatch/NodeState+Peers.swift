@@ -74,12 +74,12 @@ extension NodeState {
 
     /// Keeps the routes current while the node joins. The host reports a new connection only once.
     mutating func followConnection(_ event: Event) {
-        if case .peerConnected(let peer) = event { node.routes.forget(peer) }
-        if case .peerLost(let peer) = event { _ = node.routes.disconnect(peer) }
+        if case .peerConnected(let peer) = event { node.routes.connect(peer, now: node.now) }
+        if case .peerLost(let peer) = event { _ = node.noteLostConnection(to: peer) }
     }
 
     mutating func peerConnected(_ peer: NodeID) {
-        node.routes.forget(peer)
+        node.routes.connect(peer, now: node.now)
         mover.followRoutes(node)
         peerReachable(peer)
     }
@@ -87,7 +87,7 @@ extension NodeState {
     /// The host reports every failed attempt to connect, also while a relay serves.
     mutating func peerLost(_ peer: NodeID) {
         if !node.routes.relayed.contains(peer) { peerUnreachable(peer) }
-        if node.routes.disconnect(peer) { node.probeRelays(to: peer) }
+        if node.noteLostConnection(to: peer) { node.probeRelays(to: peer) }
         mover.driveFetches(.nodeLost(peer), &node)
     }
 
@@ -132,7 +132,7 @@ extension NodeState {
     }
 
     private mutating func dispatch(_ id: CallID, _ call: Call, from: NodeID, _ attachment: Payload?, isTimed: Bool, deadline: Instant?) {
-        if node.routes.disconnected.contains(from), let group = self.group(of: call) {
+        if node.routes.detours.contains(from), let group = self.group(of: call) {
             node.routes.noteCall(ServedCall(node: from, call: id), of: group)
         }
         switch call {

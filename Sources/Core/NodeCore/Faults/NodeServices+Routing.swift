@@ -45,18 +45,30 @@ extension NodeServices {
     /// The fastest relay in a region that may see the group's data.
     func relay(to peer: NodeID, for group: GroupID?) -> NodeID? {
         guard routes.relayed.contains(peer) else { return nil }
-        return routes.disconnected[peer]?.relays.lazy.map(\.node).first { relay in
-            guard !routes.disconnected.contains(relay), let region = self.region(of: relay) else { return false }
+        return routes.detours[peer]?.relays.lazy.map(\.node).first { relay in
+            guard routes.mayRelay(relay, to: peer), let region = self.region(of: relay) else { return false }
             guard let group, group != .catalog, settings.mutant != .relaysIgnoreRegions else { return true }
             return withRecord(of: group) { $0.policy.scope.mayHold(region) } == true
         }
     }
 
+    /// Returns false if the peer was disconnected already.
+    mutating func noteLostConnection(to peer: NodeID) -> Bool {
+        let (run, time) = (swim.member(peer)?.run, now)
+        return routes.disconnect(peer, run: run, now: time)
+    }
+
+    /// Whether a group's chunks may be fetched from the peer itself. A flapping link serves while it is up, if no relay can.
+    func mayFetch(from peer: NodeID, for group: GroupID, prefersRelay: Bool) -> Bool {
+        guard routes.relayed.contains(peer) else { return true }
+        return routes.detours[peer]?.isConnected == true && !(prefersRelay && relay(to: peer, for: group).map(isResponsive) == true)
+    }
+
     /// Sends a probe through one node of each region: its relay, or else its nodes in turn.
     mutating func probeRelays(to peer: NodeID) {
-        guard let route = routes.disconnected[peer], swim.isPresent(peer), settings.mutant != .noRelays else { return }
+        guard let route = routes.detours[peer], swim.isPresent(peer), settings.mutant != .noRelays else { return }
         var candidates = OrderedTable<RegionID, [NodeID]>()
-        for (id, record) in directory where id != peer && id != settings.id && !routes.disconnected.contains(id) {
+        for (id, record) in directory where id != peer && id != settings.id && routes.mayRelay(id, to: peer) {
             guard record.state != .removed, swim.isPresent(id) else { continue }
             if candidates.update(record.region, { $0.append(id) }) == nil { candidates[record.region] = [id] }
         }
@@ -68,13 +80,14 @@ extension NodeServices {
     /// Whether a peer can be expected to answer promptly.
     func isResponsive(_ peer: NodeID) -> Bool { swim.member(peer)?.status == .alive && !stalledNodes.contains(peer) }
 
-    /// The stalled and slow disks of the cluster, and this node's cut links with the relays that `group` may use.
+    /// The stalled and slow disks of the cluster, and this node's faulty links with the relays that `group` may use.
     func partialFaults(for group: GroupID?) -> [PartialFault] {
         let disks = stalledNodes.map { PartialFault(kind: .stalledDisk, node: nodeName($0)) }
         let slow = slowDisks.nodes.filter { !stalledNodes.contains($0) }.map { PartialFault(kind: .slowDisk, node: nodeName($0)) }
-        let links = routes.disconnected.filter(\.value.isCut).map { peer, _ in
-            PartialFault(
-                kind: .cutLink, node: nodeName(settings.id), peer: nodeName(peer), relay: relay(to: peer, for: group).map(nodeName))
+        var links: [PartialFault] = []
+        for (peer, route) in routes.detours where route.isCut || route.isFlapping && swim.isPresent(peer) {
+            let (kind, through) = (route.isCut ? PartialFault.Kind.cutLink : .flappingLink, relay(to: peer, for: group).map(nodeName))
+            links.append(PartialFault(kind: kind, node: nodeName(settings.id), peer: nodeName(peer), relay: through))
         }
         return disks + slow + links
     }

@@ -10,6 +10,7 @@ struct Timeline {
         case stalledDisk(NodeID)
         case slowDisk(NodeID)
         case cutLink(to: NodeID)
+        case flappingLink(to: NodeID)
         case absent(NodeID)
         case noMajority
     }
@@ -80,6 +81,11 @@ extension NodeServices {
                 guard swim.isPresent(peer) else { continue }
                 let verb = holds ? " lost its connection to " : " regained its connection to "
                 timeline.add(kind, own + verb, nodeName(peer), isCounted: true, at: time)
+            case .flappingLink(let peer):
+                guard swim.isPresent(peer) else { continue }
+                emit(.publish(.flappingLink(to: peer, isFlapping: holds)))
+                let verb = holds ? " began to flap" : " stopped flapping"
+                timeline.add(kind, "The link from \(own) to ", nodeName(peer), verb, isCounted: true, at: time)
             case .absent(let peer):
                 guard directory[peer]?.state != .removed else { continue }
                 let how = swim.member(peer)?.status == .left ? " stopped" : " went down or was cut off"
@@ -95,8 +101,10 @@ extension NodeServices {
         let hasLeader = leader.map { swim.isPresent($0) } ?? false
         timeline.secondsWithoutLeader = hasLeader ? 0 : timeline.secondsWithoutLeader + 1
         var current = stalledNodes.map(Timeline.Condition.stalledDisk) + slowDisks.nodes.map(Timeline.Condition.slowDisk)
-        for (peer, route) in routes.disconnected where route.isCut || timeline.conditions.contains(.cutLink(to: peer)) {
-            current.append(.cutLink(to: peer))
+        for (peer, route) in routes.detours {
+            let (cut, flapping) = (Timeline.Condition.cutLink(to: peer), Timeline.Condition.flappingLink(to: peer))
+            if route.isCut || !route.isConnected && timeline.conditions.contains(cut) { current.append(cut) }
+            if route.isFlapping, swim.isPresent(peer) || timeline.conditions.contains(flapping) { current.append(flapping) }
         }
         for peer in swim.absentMembers where hasLeader || timeline.conditions.contains(.absent(peer)) {
             if directory.with(peer, { $0.state != .removed }) == true { current.append(.absent(peer)) }
