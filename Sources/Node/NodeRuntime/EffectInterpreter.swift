@@ -142,35 +142,60 @@ final class EffectInterpreter: Sendable {
         if case .outcome(_, let buffer?) = reply { data.buffers.drop(buffer) }
     }
 
+    private static func describe(role: String, hasLeader: Bool) -> Logger.Message {
+        switch role {
+        case "leader": "this node leads {group}"
+        case "follower": hasLeader ? "{leader} leads {group}" : "this node knows no leader of {group}"
+        default: "this node seeks election as the leader of {group}"
+        }
+    }
+
+    /// `NodeLog` replaces each `{field}` with a name.
     private func publish(_ notice: NodeNotice) {
         switch notice {
         case .roleChanged(let group, let role, let term, let leader):
             logger.info(
-                "role",
+                Self.describe(role: role, hasLeader: leader != nil),
                 metadata: ["group": "\(group)", "role": "\(role)", "term": "\(term)", "leader": "\(leader.map(\.description) ?? "-")"])
-        case .member(let node, let status): logger.info("member", metadata: ["member": "\(node)", "status": "\(status)"])
+        case .member(let node, let status):
+            let state = ["suspect": "does not answer", "dead": "is down or cut off", "left": "has stopped"][status] ?? "is \(status)"
+            logger.info("{member} \(state)", metadata: ["member": "\(node)", "status": "\(status)"])
         case .region(let region, let reachable):
-            logger.warning("region", metadata: ["of": "\(region)", "reachable": "\(reachable)"])
-        case .relay(let peer, let relay):
-            logger.warning("no direct connection", metadata: ["to": "\(peer)", "relay": "\(relay?.description ?? "none")"])
-        case .flappingLink(let peer, let isFlapping):
-            logger.warning(isFlapping ? "a link is flapping" : "a link is no longer flapping", metadata: ["to": "\(peer)"])
-        case .disk(let node, let isStalled): logger.warning("disk", metadata: ["of": "\(node)", "stalled": "\(isStalled)"])
-        case .slowDisk(let node, let isSlow, let milliseconds):
             logger.warning(
-                isSlow ? "a disk is slow" : "a disk is no longer slow", metadata: ["of": "\(node)", "sync_ms": "\(milliseconds)"])
+                "the region \(region) is \(reachable ? "reachable again" : "unreachable")",
+                metadata: ["of": "\(region)", "reachable": "\(reachable)"])
+        case .relay(let peer, let relay):
+            logger.warning(
+                relay == nil ? "no node relays messages to {to} any more" : "messages to {to} go through {relay}",
+                metadata: ["to": "\(peer)", "relay": "\(relay?.description ?? "none")"])
+        case .flappingLink(let peer, let isFlapping):
+            logger.warning(
+                isFlapping ? "the link to {to} is flapping; check the network" : "the link to {to} has stopped flapping",
+                metadata: ["to": "\(peer)"])
+        case .disk(let node, let isStalled):
+            logger.warning(
+                isStalled ? "the disk of {of} is stalled" : "the disk of {of} is no longer reported as stalled",
+                metadata: ["of": "\(node)", "stalled": "\(isStalled)"])
+        case .slowDisk(let node, true, let milliseconds):
+            logger.warning("the disk of {of} is slow: a sync takes \(milliseconds) ms", metadata: ["of": "\(node)"])
+        case .slowDisk(let node, _, _): logger.warning("the disk of {of} is no longer reported as slow", metadata: ["of": "\(node)"])
         case .groupStarted(let group, let filesystem):
-            logger.info("group started", metadata: ["group": "\(group)", "filesystem": "\(filesystem?.description ?? "catalog")"])
-        case .groupRemoved(let group): logger.info("group removed", metadata: ["group": "\(group)"])
+            logger.info(
+                "group started: this node has a replica of {group}",
+                metadata: ["group": "\(group)", "filesystem": "\(filesystem?.description ?? "catalog")"])
+        case .groupRemoved(let group):
+            logger.info("group removed: this node no longer has a replica of {group}", metadata: ["group": "\(group)"])
         case .groupHalted(let halt):
-            logger.error("replica halted", metadata: ["group": "\(halt.group)", "reason": "\(halt)", "hint": "\(GroupHalt.advice)"])
+            logger.error(
+                "replica halted: this node no longer serves {group}",
+                metadata: ["group": "\(halt.group)", "reason": "\(halt)", "hint": "\(GroupHalt.advice)"])
             onHalt(halt)
         case .fault(let what):
-            logger.error("fault", metadata: ["what": "\(what)"])
+            logger.error("the node cannot continue", metadata: ["what": "\(what)"])
             onFault(what)
         case .contentLost(let filesystem, let name, let chunks, let files):
             logger.error(
-                "content is lost",
+                "content is lost in {filesystem}",
                 metadata: [
                     "filesystem": "\(filesystem)", "name": "\(name)", "chunks": "\(chunks)", "files": "\(files)",
                     "hint": "`atoll check content \(filesystem)` lists the files; upload them again, or restore them from a backup",

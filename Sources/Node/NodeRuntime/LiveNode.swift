@@ -65,15 +65,15 @@ package final class LiveNode: Sendable {
 
     /// Opens the data directory, restores what it holds, binds the ports and begins. `httpPort` is
     /// told to the other nodes. `objects` is the bucket that `config.objectStore` names.
-    package static func start(config: NodeConfig, objects: (any ObjectStore)? = nil, logger: Logger) async throws(NodeStartError)
-        -> LiveNode
-    {
+    package static func start(
+        config: NodeConfig, objects: (any ObjectStore)? = nil, logger: Logger, names: LogNames
+    ) async throws(NodeStartError) -> LiveNode {
         let parts: NodeParts
         do { parts = try NodeParts.open(config, objects: objects, logger: logger) } catch {
             throw error as? NodeStartError ?? NodeStartError("start node \(config.node.name)", error)
         }
         let node = LiveNode(parts, config: config, logger: logger)
-        do { try await node.begin(parts) } catch {
+        do { try await node.begin(parts, names: names) } catch {
             await node.closeFiles()
             throw error as? NodeStartError ?? NodeStartError("start node \(config.node.name)", error)
         }
@@ -113,7 +113,7 @@ package final class LiveNode: Sendable {
         for finding in parts.data.store.openFindings { logger.warning("the chunk store was repaired", metadata: ["where": "\(finding)"]) }
     }
 
-    private func begin(_ parts: NodeParts) async throws {
+    private func begin(_ parts: NodeParts, names: LogNames) async throws {
         network.onRefusal { [audit] address, reason in
             var event = AuditEvent(.refusal, .peer, action: "connect", address: address)
             event.error = reason
@@ -146,7 +146,7 @@ package final class LiveNode: Sendable {
             onHandedOver: { [weak self] in self?.life.withLock { $0.onHandedOver }?() },
             onHalt: { [weak self] in self?.halted($0) })
         life.withLock { $0.isDiskFull = { interpreter.isDiskFull } }
-        loop.start { interpreter.interpret($0) }
+        loop.start(names: names) { interpreter.interpret($0) }
         watchdog.start(activity: { interpreter.diskActivity }, post: { [loop] in loop.post($0) })
         let directories = PeerDirectories(directory, known: parts.peerDirectories, network: network, logger: logger)
         removedPeers.start(loop: loop, network: network, directories: directories, clock: clock, logger: logger)

@@ -15,6 +15,7 @@ final class NodeLoop: @unchecked Sendable {
     private let clock: NodeClock
     private let jobs = JobRunner()
     private var interpret: ((Effect) -> Void)?
+    private var names: LogNames?
     private var isStopped = false
 
     init(state: NodeState, loop: any EventLoop, clock: NodeClock) {
@@ -23,10 +24,12 @@ final class NodeLoop: @unchecked Sendable {
         self.clock = clock
     }
 
-    /// Begins; `interpret` is called on the loop for every effect, except timers and jobs.
-    func start(interpret: @escaping @Sendable (Effect) -> Void) {
+    /// Begins; `interpret` is called on the loop for every effect, except timers and jobs. The loop keeps `names` current.
+    func start(names: LogNames, interpret: @escaping @Sendable (Effect) -> Void) {
         loop.execute {
             self.interpret = interpret
+            self.names = names
+            names.learnNodes(from: self.state)
             self.state.start(now: self.clock.now, into: &self.effects)
             self.drain()
         }
@@ -86,6 +89,9 @@ final class NodeLoop: @unchecked Sendable {
             case .startTimer(let key, let generation, let at): startTimer(key, generation, at)
             case .cancelTimer(let key): timers.removeValue(forKey: key)?.scheduled.cancel()
             case .compute(let job): jobs.run(job, after: loop) { self.post($0) }
+            case .publish(let notice):
+                names?.learnSubject(of: notice, from: state)
+                interpret?(effect)
             default: interpret?(effect)
             }
         }
@@ -97,7 +103,10 @@ final class NodeLoop: @unchecked Sendable {
         let scheduled = loop.scheduleTask(in: .nanoseconds(delay)) {
             guard let running = self.timers[key], running.generation == generation else { return }
             self.timers[key] = nil
-            if case .housekeeping = key { self.state.setWallTime(self.clock.civil, now: self.clock.now) }
+            if case .housekeeping = key {
+                self.state.setWallTime(self.clock.civil, now: self.clock.now)
+                self.names?.learnNodes(from: self.state)
+            }
             self.handle(.timer(key, generation: generation))
         }
         timers[key] = (generation, scheduled)

@@ -16,10 +16,15 @@ import Transport
 /// Runs the node that a configuration file describes, and logs to standard error. Call it once in a process.
 package func runNode(configurationFile: String, readyFile: String?, endsWithInput: Bool) async throws {
     let log = BackgroundLogStream { line in _ = try? FileHandle.standardError.write(contentsOf: Data(line.utf8)) }
-    defer { log.flush(timeoutSeconds: 2) }
-    LoggingSystem.bootstrap { StreamLogHandler(label: $0, stream: log) }
+    let lines = NodeLog(stream: log)
+    lines.start()
+    defer {
+        lines.stop()
+        log.flush(timeoutSeconds: 2)
+    }
+    LoggingSystem.bootstrap { lines.handler(label: $0) }
     do {
-        try await runNode(try ReadConfig.read(configurationFile), readyFile: readyFile, endsWithInput: endsWithInput)
+        try await runNode(try ReadConfig.read(configurationFile), readyFile: readyFile, endsWithInput: endsWithInput, names: lines.names)
     } catch let error as ConfigError {
         throw CommandFailure("node", "", error.description, exitCode: 2)
     } catch let error as BucketFailure {
@@ -29,7 +34,7 @@ package func runNode(configurationFile: String, readyFile: String?, endsWithInpu
 
 /// Runs a node with its HTTP server until it is told to end, then stops taking requests, hands over
 /// what it leads and leaves. Errors at the start end it at once, with one line.
-private func runNode(_ config: NodeConfig, readyFile: String?, endsWithInput: Bool) async throws {
+private func runNode(_ config: NodeConfig, readyFile: String?, endsWithInput: Bool, names: LogNames) async throws {
     Allocator.configure()
     OpenFileLimit.raise()
     var logger = Logger(label: "atoll")
@@ -39,7 +44,7 @@ private func runNode(_ config: NodeConfig, readyFile: String?, endsWithInput: Bo
     let https = try httpsSettings(config)
     let stop = StopRequest(endsWithInput: endsWithInput)
     let objects = try config.objectStore.map { try S3ObjectStore(BucketAddress($0), credentialsFile: $0.credentialsFile) }
-    let node = try await LiveNode.start(config: config, objects: objects, logger: logger)
+    let node = try await LiveNode.start(config: config, objects: objects, logger: logger, names: names)
     if let https, config.http.certificateFile != nil { node.reportExpiry(of: https.certificate) }
     let server: HTTPServer
     do {
@@ -77,7 +82,7 @@ private func runNode(_ config: NodeConfig, readyFile: String?, endsWithInput: Bo
         if listen.http != nil { endpoints.append(Endpoint(name: "http", address: HostPort(host: host, port: server.port).description)) }
         try ReadyFile(process: .current(), id: config.node.id, endpoints: endpoints).write(to: readyFile)
     }
-    logger.notice("ready", metadata: bound)
+    logger.notice("the node is ready", metadata: bound)
     Thread.detachNewThread { ProgramText.useHugePages() }
 
     let ended = await withTaskGroup(of: Result<String, any Error>.self) { group in
@@ -107,7 +112,7 @@ private func runNode(_ config: NodeConfig, readyFile: String?, endsWithInput: Bo
         return first
     }
     if let readyFile { unlink(readyFile) }
-    logger.notice("ended", metadata: ["cause": "\((try? ended.get()) ?? "error")"])
+    logger.notice("the node has ended", metadata: ["cause": "\((try? ended.get()) ?? "error")"])
     _ = try ended.get()
 }
 

@@ -270,7 +270,7 @@ final class OutgoingLane: @unchecked Sendable {
         retryAt[connection.flow] = .now + delay
         let isAlone = connections.allSatisfy { $0 == nil }
         if !isStopped {
-            context.say(.warning, "connection lost or failed; retrying", about: peer.description, reason: reason)
+            context.say(.warning, "the connection to {peer} was lost or failed; retrying", about: peer.description, reason: reason)
         }
         if isAlone { lostAll(retryIn: delay) }
         context.delegate?.disconnected(peer.id, lane: lane, direction: .outgoing, reason: reason)
