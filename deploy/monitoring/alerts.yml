@@ -121,6 +121,22 @@ groups:
         annotations:
           summary: "The disk of {{ $labels.instance }} is stalled."
 
+      - alert: AtollDiskSlow
+        expr: atoll_partial_fault{kind="slow_disk"} == 1
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The disk of {{ $labels.instance }} is much slower than those of other nodes."
+
+      - alert: AtollLinkFlapping
+        expr: atoll_partial_fault{kind="flapping_link"} == 1
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} keeps losing its connection to {{ $labels.peer }}."
+
       - alert: AtollLinkCut
         expr: atoll_partial_fault{kind="cut_link"} == 1
         for: 5m

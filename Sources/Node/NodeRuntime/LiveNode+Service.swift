@@ -243,7 +243,7 @@ extension LiveNode: NodeService {
             if detail != .metrics { status.timeline = await loop.read { $0.timeline } }
         }
         if detail == .metrics {
-            let own = status.partialFaults.filter { $0.node == config.node.name }
+            let own = status.partialFaults.filter { $0.peer != nil || $0.node == config.node.name }
             status.metrics = await metrics(view) + status.outages.metrics + status.content.metrics + own.metrics
         }
         if detail == .sizes { status.groups = await addingSizes(to: status.groups) }
