@@ -51,6 +51,9 @@ package struct NodeRecord: Hashable, Sendable, XDRCodable {
         }
     }
 
+    /// The encoded state of a draining node with `hasDrained`.
+    private static let drainedState: UInt32 = 4
+
     package static let maximumEndpoints = 16
     /// Heaviest node allowed.
     package static let maximumWeight: UInt32 = 1 << 20
@@ -68,6 +71,8 @@ package struct NodeRecord: Hashable, Sendable, XDRCodable {
     /// node is its disk: one that comes with another directory has forgotten its votes and is refused.
     package var store: UInt64
     package var state: State
+    /// Whether the drain has finished. False unless `state` is `draining`.
+    package internal(set) var hasDrained = false
     package let joined: WallTime
     package var changed: WallTime
 
@@ -78,7 +83,7 @@ package struct NodeRecord: Hashable, Sendable, XDRCodable {
         writer.write(endpoints)
         writer.write(weight)
         writer.write(store)
-        writer.write(state.rawValue)
+        writer.write(hasDrained ? Self.drainedState : state.rawValue)
         writer.write(joined)
         writer.write(changed)
     }
@@ -99,12 +104,17 @@ package struct NodeRecord: Hashable, Sendable, XDRCodable {
     }
 
     package init(from reader: inout XDRReader) throws(XDRError) {
-        self.init(
-            id: try reader.value(), region: try reader.value(), name: try reader.string(limit: CatalogName.maximumLength),
-            endpoints: try reader.array(limit: Self.maximumEndpoints),
-            weight: try reader.uint32("weight", in: 1...Self.maximumWeight), store: try reader.uint64(),
-            state: try reader.choice("state of a node"),
-            joined: try reader.value(), changed: try reader.value())
+        id = try reader.value()
+        region = try reader.value()
+        name = try reader.string(limit: CatalogName.maximumLength)
+        endpoints = try reader.array(limit: Self.maximumEndpoints)
+        weight = try reader.uint32("weight", in: 1...Self.maximumWeight)
+        store = try reader.uint64()
+        let code = try reader.uint32("state of a node", in: 1...Self.drainedState)
+        state = State(rawValue: code) ?? .draining
+        hasDrained = code == Self.drainedState
+        joined = try reader.value()
+        changed = try reader.value()
     }
 }
 

@@ -87,17 +87,43 @@ extension CatalogState {
     // MARK: Leaving
 
     /// File systems whose content may not yet be where the present set of nodes wants it.
-    package var unsettled: [FilesystemRecord] {
-        filesystems.values.filter { $0.isStored && !($0.isSettled && $0.settledNodes == nodesRevision) }
+    package var unsettled: [FilesystemRecord] { filesystems.values.filter { isUnsettled($0) } }
+
+    package func isUnsettled(_ record: FilesystemRecord) -> Bool {
+        record.isStored && !(record.isSettled && record.settledNodes == nodesRevision)
+    }
+
+    /// Runs after each successful command. A draining node receives no replicas or chunks, so once every group has settled without it, no
+    /// later move can depend on it.
+    mutating func recordFinishedDrains() {
+        guard featureLevel >= .recordedDrains, catalogSettledPlan == catalogPlanRevision else { return }
+        for id in nodes.keys(where: { $0.state == .draining && !$0.hasDrained }) {
+            guard var node = nodes[id], catalogPlan?.isVoter(id) != true,
+                !filesystems.contains(where: { isUnsettled($0.value) || $0.value.isStored && $0.value.plan.contains(id) })
+            else { continue }
+            node.hasDrained = true
+            put(node)
+        }
+    }
+
+    /// Call when a node is removed by force: a drained node may then have the last copy of a chunk.
+    mutating func reopenDrains() {
+        for id in nodes.keys(where: { $0.hasDrained }) {
+            guard var node = nodes[id] else { continue }
+            node.hasDrained = false
+            put(node)
+        }
     }
 
     /// What a node still has that others need, in a few words; nil where it may go.
     package func holdings(of node: NodeID) -> String? {
         var parts: [String] = []
-        if catalogPlan?.isVoter(node) ?? false || catalogSettledPlan != catalogPlanRevision { parts.append("a vote in the catalog") }
+        let hasDrained = nodes[node]?.hasDrained == true
+        let mayVote = catalogPlan?.isVoter(node) == true || !hasDrained && catalogSettledPlan != catalogPlanRevision
+        if mayVote { parts.append("a vote in the catalog") }
         let replicas = filesystems.values.count { $0.isStored && $0.plan.contains(node) }
         if replicas > 0 { parts.append("\(replicas) replica\(replicas == 1 ? "" : "s")") }
-        let copying = unsettled
+        let copying = hasDrained ? [] : unsettled
         if let one = copying.first {
             parts.append("content of \(one.labelWithState)\(copying.count > 1 ? " and \(copying.count - 1) more" : "")")
         }
@@ -106,4 +132,9 @@ extension CatalogState {
 
     /// Whether a draining node has nothing left that others need.
     package func isDrained(_ node: NodeID) -> Bool { nodes[node]?.state == .draining && holdings(of: node) == nil }
+}
+
+extension FeatureLevel {
+    /// The catalog records that a drain has finished, so that later moves do not reopen it.
+    package static let recordedDrains = FeatureLevel(19)
 }

@@ -171,6 +171,7 @@ extension CatalogState {
         var node = try existing(id, command.action.operation)
         guard node.state != state else { return .node(node) }
         node.state = state
+        node.hasDrained = false
         node.changed = command.at
         nodesRevision += 1
         put(node)
@@ -202,13 +203,15 @@ extension CatalogState {
                     .refused, operation, id.description, "it is active and may hold content that no other node has",
                     hint: "drain it first and wait, or remove it by force (`--force`)")
             }
-            if let one = unsettled.first {
+            if !node.hasDrained, let one = unsettled.first {
                 throw CatalogError(
                     .refused, operation, id.description, "content of \(one.label) that it may hold is being copied elsewhere",
                     hint: "drain it and wait until `atoll node list` shows it drained, or remove it by force (`--force`)")
             }
         }
+        if force, !node.hasDrained { reopenDrains() }
         node.state = .removed
+        node.hasDrained = false
         node.changed = command.at
         nodesRevision += 1
         put(node)

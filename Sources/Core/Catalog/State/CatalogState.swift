@@ -125,7 +125,9 @@ package struct CatalogState: Sendable, Equatable {
 
     private mutating func perform(_ command: CatalogCommand) -> CatalogResult {
         do throws(CatalogError) {
-            return .success(try run(command))
+            let outcome = try run(command)
+            recordFinishedDrains()
+            return .success(outcome)
         } catch {
             return .failure(error)
         }
