@@ -197,6 +197,7 @@ final class ClusterDriver {
             // Civil time goes on by hours, as over a weekend.
             let hours = Int64(try command.integer("hours"))
             for host in cluster.hosts {
+                host.state.forgetPeerClocks()
                 host.state.setWallTime(
                     WallTime(nanoseconds: 1_700_000_000_000_000_000 + cluster.now.nanoseconds + hours * 3_600_000_000_000), now: cluster.now
                 )

@@ -34,7 +34,8 @@ import Testing
     private func timeOutInTransit(_ cluster: TestCluster, _ make: (RequestID, Instant) -> Event) throws {
         cluster.stalls = { [remote, unowned cluster] sender, message in
             switch message {
-            case .expiringCall, .call(_, .propose), .call(_, .compound(_, _?)): sender == remote
+            case .expiringCall(_, .propose, _, _), .expiringCall(_, .compound, _, _): sender == remote
+            case .call(_, .propose), .call(_, .compound(_, _?)): sender == remote
             default: sender == remote && !cluster.stalled.isEmpty
             }
         }

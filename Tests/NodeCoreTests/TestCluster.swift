@@ -211,8 +211,14 @@ final class TestCluster {
 
     private var wallTime: WallTime { WallTime(nanoseconds: 1_700_000_000_000_000_000 - 1_000_000_000 + now.nanoseconds) }
 
-    /// Sets a node's wall clock to the true time plus `seconds`.
+    /// Sets a node's wall clock to the true time plus `seconds`. The node uses that time until it next queries its peers' clocks.
     func setClock(of node: Int, offBy seconds: Int64) {
+        hosts[node].state.forgetPeerClocks()
+        stepClock(of: node, offBy: seconds)
+    }
+
+    /// The same, but the node remembers its peers' clocks, as a live one does.
+    func stepClock(of node: Int, offBy seconds: Int64) {
         hosts[node].state.setWallTime(WallTime(nanoseconds: wallTime.nanoseconds + seconds * 1_000_000_000), now: now)
     }
 

@@ -24,6 +24,7 @@ extension NodeState {
         // Medians of many samples move slowly, but Raft's timers need the first ones soon.
         if seconds % 5 == 0 || node.clock.startedAt + .seconds(30) > node.now { shareRoundTrips() }
         if node.settings.mutant != .commitNotSaved { saveCommits() }
+        node.queryClocks()
         checkMembership()
         superviseFaults()
         admission.bindDirectory(&node)

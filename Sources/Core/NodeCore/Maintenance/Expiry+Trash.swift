@@ -11,11 +11,14 @@ extension Expiry {
     static func emptyTrashIfDue(filesLeft: UInt64, _ node: inout NodeServices) {
         guard node.now.nanoseconds / 1_000_000_000 % 5 == 0, node.supports(.trash) else { return }
         let (trash, time) = (node.catalog.trash, node.wallTime)
+        let now = node.now
+        if node.knowsCatalog, node.hasCheckedClock { node.clock.trashTimers.follow(trash.compactMap(\.deletion), time: time, now: now) }
         guard !trash.isEmpty else { return }
         if Self.isDiskLow(node) { empty(trash.filter({ storesContent(of: $0, node) }), .lowDisk, &node) }
         empty(beyondFileLimit(trash, filesLeft: filesLeft, node), .fileLimit, &node)
         guard node.groups.with(.catalog, { $0.isLeader }) == true else { return }
-        empty(trash.filter { $0.deletion.map { $0.expires <= time } ?? false }, .expired, &node)
+        let timers = node.clock.trashTimers
+        empty(trash.filter { $0.deletion.map { $0.expires <= time && timers.hasElapsed($0, now: now) } ?? false }, .expired, &node)
         empty(trash.suffix(max(0, node.catalog.filesystems.count - CatalogLimits.filesystems / 10 * 9)), .fullCatalog, &node)
     }
 

@@ -18,7 +18,7 @@ enum Expiry {
     /// Forgets tokens whose retention has ended. The command `expire` also stops every app whose wall-clock lease ends by the command's
     /// time. It is therefore dated before all of those, and proposed only while no unapplied entry could add an app.
     static func forgetOldTokens(_ node: inout NodeServices) {
-        guard node.knowsCatalog else { return }
+        guard node.knowsCatalog, node.hasCheckedClock else { return }
         var time = node.wallTime.nanoseconds
         for (_, app) in node.catalog.apps where app.isRunning { time = min(time, app.leaseExpiry.nanoseconds - 1) }
         let cutoff = WallTime(nanoseconds: time)
@@ -48,7 +48,9 @@ enum Expiry {
 
     /// Runs every second. The leader drops the versions that exceed the age limit, which no commit does on an idle volume.
     static func expireVersions(_ node: inout NodeServices) {
-        guard (node.now.nanoseconds / 1_000_000_000) % expiryCheckSeconds == 0, node.supports(.versionPruning) else { return }
+        guard (node.now.nanoseconds / 1_000_000_000) % expiryCheckSeconds == 0, node.supports(.versionPruning), node.hasCheckedClock else {
+            return
+        }
         for group in node.groups.keys(where: { $0.isLeader }) {
             guard !node.requests.isFull, hasExpiredVersions(group, node) else { continue }
             let command = NamespaceCommand(.pruneVersions(.configuredAge), context: CommandContext(time: node.wallTime))

@@ -125,12 +125,16 @@ extension NodeServices {
     }
 
     /// Call when a connection to or from the peer opens: until then, calls or their answers were dropped.
-    mutating func resendCalls(to peer: NodeID) { calls.resend(to: peer, withTransfers: supports(.spreadContent)) }
+    mutating func resendCalls(to peer: NodeID) {
+        calls.resend(to: peer, withTransfers: supports(.spreadContent))
+        if !clock.hasAnswer { queryClocks(connected: peer) }
+    }
 
     // MARK: Answers to our calls
 
     /// `timing` is the peer's breakdown of its time, if one was requested and the peer supports it.
     mutating func received(_ answer: Answer, to id: CallID, from: NodeID, attachment: Payload?, timing: [TimePart]? = nil) {
+        if acceptClockAnswer(answer, to: id, from: from) { return }
         if calls.acceptQueryAnswer(id, answer, now: now) { return }
         guard let call = calls.pending[id], call.destination == from || call.fixed == nil else {
             if let attachment { emit(.dropBuffer(attachment.buffer)) }

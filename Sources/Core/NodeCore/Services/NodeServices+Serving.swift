@@ -78,6 +78,8 @@ extension NodeServices {
             }
         case .renew, .progress: preconditionFailure("NodeState dispatches these calls")
         case .leader(let group):
+            // See `queryClocks`. The uncorrected time keeps the peers' votes independent.
+            if let deadline, deadline <= now { return answer(id, to: from, .expired(clock.localTime(at: now))) }
             answer(id, to: from, .notLeader(groups.with(group) { $0.isLeader ? settings.id : $0.leader } ?? nil))
         case .clone(let order):
             guard let group = self.group(of: order.source), groups.with(group, { $0.isLeader }) == true else {
