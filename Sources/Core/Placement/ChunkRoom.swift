@@ -12,6 +12,12 @@ extension ChunkPlacement {
 
     /// The part of a disk's free space that a change of regions may take. A tenth of the disk, at most 16 GiB, stays for writes.
     package static func spaceForMoves(capacity: UInt64, free: UInt64) -> UInt64 { free - min(free, capacity / 10, 16 << 30) }
+
+    /// The part that the cluster's own moves may take. It leaves a twentieth of the disk more, at most 4 GiB, because a node empties the
+    /// trash when less than a tenth is free.
+    package static func spaceForAutomaticMoves(capacity: UInt64, free: UInt64) -> UInt64 {
+        spaceForMoves(capacity: capacity, free: free - min(free, capacity / 20, 4 << 30))
+    }
 }
 
 extension ChunkPlacement.Share {

@@ -31,7 +31,10 @@ extension NodeState {
         rebalancer.followWriters(&node)
         rebalancer.planMoves(&node)
         // A halted catalog has outdated plans, which must not change any group's membership.
-        if node.halt(of: .catalog) == nil { rebalancer.reconcileGroups(&surveyor, &node) }
+        if node.halt(of: .catalog) == nil {
+            rebalancer.undoFailedMoves(&node)
+            rebalancer.reconcileGroups(&surveyor, &node)
+        }
         beginCatalogCheck()
         expireIdleSessions()
         let localLeases = remoteFiles.renewLocks(&node)

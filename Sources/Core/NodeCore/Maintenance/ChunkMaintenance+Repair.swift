@@ -6,7 +6,8 @@ import Primitives
 
 // Adopting and repairing missing chunks, and serving peers' requests about content.
 extension ChunkMaintenance {
-    /// Fails a background fetch for a volume whose regions are changing if it would fill the disk. The caller tries again later.
+    /// Fails a background fetch that would fill the disk; the caller tries again later. The repair of a settled group may use all space,
+    /// unless that would empty the trash. With a bucket the disk is a cache, and only a change of regions is limited.
     private mutating func requireSpaceToMove(
         _ chunks: [ChunkReference], of group: GroupID, _ node: inout NodeServices, _ progress: inout RequestProgress
     ) throws(Interrupt) {
@@ -15,7 +16,10 @@ extension ChunkMaintenance {
         if !moveBudget.isMeasured, let facts = node.swim.member(node.settings.id)?.facts, facts.capacityBytes > 0 {
             moveBudget.measured(capacity: facts.capacityBytes, free: facts.freeBytes)
         }
-        guard !node.scope(of: group).isChanging || moveBudget.take(chunks.reduce(0) { $0 + UInt64($1.length) }) else {
+        let isAutomatic = !node.scope(of: group).isChanging
+        let isMove = node.catalog.filesystem(of: group).map { node.catalog.isUnsettled($0) } ?? false
+        let isLimited = !isAutomatic || !node.settings.hasBucket && (isMove || Expiry.storesTrash(node))
+        guard !isLimited || moveBudget.take(chunks.reduce(0) { $0 + UInt64($1.length) }, isAutomatic: isAutomatic) else {
             let name = node.withRecord(of: group) { $0.label } ?? "\(group)"
             if moveBudget.shouldReport() { node.deferred.append(.publish(.movePaused(name: name))) }
             throw .failure(FileFailure(.noSpace, operation: "move", object: "'\(name)'", cause: "the disk is nearly full"))
@@ -153,10 +157,8 @@ extension ChunkMaintenance {
             return if case .missing(let absent) = value { .lacking(absent) } else { .done }
         case .chunks(let purpose, let chunks) where purpose == .move || purpose == .verifiedMove:
             if let wanted = try mover.claim(chunks, of: group, verifies: purpose == .verifiedMove, &node, &progress) {
-                if node.isSpread(group) {
-                    try awaitRepairBandwidth(for: wanted, &node, &progress)
-                    try requireSpaceToMove(wanted, of: group, &node, &progress)
-                }
+                try awaitRepairBandwidth(for: wanted, &node, &progress)
+                try requireSpaceToMove(wanted, of: group, &node, &progress)
                 try mover.fetchDurably(wanted, of: group, &node, &progress)
             }
             return progress.background.unavailableChunks.isEmpty ? .done : .lacking(progress.background.unavailableChunks)

@@ -28,6 +28,11 @@ extension Expiry {
         return disk.freeBytes < min(disk.capacityBytes / 10, lowDiskBytes)
     }
 
+    /// Whether this node would empty the trash if its disk ran low.
+    static func storesTrash(_ node: NodeServices) -> Bool {
+        node.catalog.filesystems.contains(where: { $0.value.deletion != nil && storesContent(of: $0.value, node) })
+    }
+
     private static func storesContent(of record: FilesystemRecord, _ node: NodeServices) -> Bool {
         record.kind == .volume ? record.policy.scope.stores(node.settings.region) : record.plan.contains(node.settings.id)
     }

@@ -25,7 +25,9 @@ struct GroupFill {
     private var requestsInFlight = 0
     private var hasFailed = false
     private var retryAt: Instant?
-    private var failedRounds = 0
+    private(set) var failedRounds = 0
+    /// Whether a node has refused chunks for lack of space.
+    var wasRefusedSpace = false
     /// When the catalog was last notified of the group's state.
     private var reportedAt: Instant?
 

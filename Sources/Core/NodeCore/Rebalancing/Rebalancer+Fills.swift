@@ -15,6 +15,8 @@ extension Rebalancer {
         _ node: inout NodeServices
     ) -> Bool {
         guard let files = node.groups[id]?.machine.files else { return false }
+        // `undoFailedMoves` proposes that plan. Nothing more is copied meanwhile.
+        guard planUndoingMove(of: id, node) == nil else { return false }
         // After a change of regions, a second round covers the commits that were made until the replicas had moved.
         let isRecheck = state.with(id) { $0.policy.scope.isChanging && $0.isSettled } ?? false
         let recheck = isRecheck ? (node.groups[id]?.applied ?? 0, node.raft.status(id)?.lastIndex ?? 0) : nil
@@ -96,6 +98,7 @@ extension Rebalancer {
     ) {
         let isThrottled = failure?.has(.repairThrottled) == true
         if isThrottled { requeue(chunks, for: peer, of: id) }
+        if failure?.code == .noSpace { noteFullDisk(in: id) }
         endFillRequest(id, hasFailed: failure != nil && !isThrottled, lacking: lacking)
         advanceFill(id, &surveyor, &node)
     }

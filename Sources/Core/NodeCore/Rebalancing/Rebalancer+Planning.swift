@@ -30,7 +30,7 @@ extension Rebalancer {
         }
         let outlook = MovePlanner.Outlook(
             applied: node.groups.with(.catalog) { $0.applied } ?? 0, lost: lost, absent: node.swim.absentMembers + node.stalledNodes,
-            distancesSampled: planning.distances.sampled)
+            distancesSampled: planning.distances.sampled, period: node.now.nanoseconds / 600_000_000_000)
         guard !planning.isQuiet(outlook) else { return }
         let table = node.regionTable()
         var left = node.settings.movesPerSecond
@@ -40,7 +40,7 @@ extension Rebalancer {
             if let next { change(.catalog, to: next, state.catalogPlanRevision, &left, &node) }
         }
         var looked = 0
-        var moving: Int?
+        var moving: MovesInFlight?
 
         var place = planning.cursor
         for (id, _) in state.groupTable(after: planning.cursor) where left > 0 && looked < Self.groupsPerPass {
@@ -52,15 +52,16 @@ extension Rebalancer {
                 id, record.plan, record.policy, writers: record.writers, isSettled: record.isSettled, lost: lost, table, state, node)
             if let next = next ?? nearerPlan(record, table) {
                 change(id, to: next, record.planRevision, &left, &node)
-            } else if moving ?? 0 < Self.concurrentMoves, let next = balancedPlan(record, table, node) {
-                // A move that waits for a node does not count: it might hold up the others for good.
-                let count =
-                    moving
-                    ?? state.filesystems.values.count {
-                        $0.isStored && !$0.isSettled && !$0.policy.scope.isChanging && $0.plan.voters.allSatisfy { table.isAlive($0.node) }
-                    }
-                if count < Self.concurrentMoves { change(id, to: next, record.planRevision, &left, &node) }
-                moving = count + 1
+            } else if (moving?.count ?? 0) < Self.concurrentMoves {
+                let steps = balancingSteps(record, table, node)
+                guard !steps.isEmpty else { continue }
+                var moves = moving ?? MovesInFlight(state, table)
+                if moves.count < Self.concurrentMoves, let step = steps.first(where: { moves.allows(record, to: $0.to, node) }) {
+                    change(id, to: step.plan, record.planRevision, &left, &node)
+                    planning.noteAttempt(record, to: step.to, nodes: state.nodesRevision, now: node.now)
+                    moves.add(record, to: step.to)
+                }
+                moving = moves
             }
         }
         let isWhole = looked < Self.groupsPerPass && left > 0
@@ -87,18 +88,23 @@ extension Rebalancer {
         return next
     }
 
-    /// A file system's plan with one vote on a node that should have it. Nil unless all nodes of its regions are up, and its content is in
-    /// place. A vote does not move to a disk with less than half the free space of its own.
-    private func balancedPlan(_ record: FilesystemRecord, _ table: Catalog.RegionTable, _ node: NodeServices) -> ReplicaPlan? {
+    /// A file system's plans with one vote on a node that should have it. Empty unless all nodes of its regions are up, and its content is
+    /// in place. A vote does not move to a disk with less than half the free space of its own.
+    private func balancingSteps(_ record: FilesystemRecord, _ table: Catalog.RegionTable, _ node: NodeServices)
+        -> [(plan: ReplicaPlan, from: NodeID, to: NodeID)]
+    {
         guard record.isActive, record.isSettled, record.settledNodes == node.catalog.nodesRevision, !record.policy.scope.isChanging,
             !node.isDiskStalled, record.plan.regions.allSatisfy({ table.nodes(in: $0).allSatisfy(\.isAlive) })
-        else { return nil }
+        else { return [] }
         // A volume that still has its first plan has gained no replica to move a vote to.
-        guard record.kind == .nfs || record.planRevision > 1 else { return nil }
+        guard record.kind == .nfs || record.planRevision > 1 else { return [] }
         func freeBytes(_ peer: NodeID) -> UInt64 { node.swim.member(peer)?.facts.freeBytes ?? 0 }
         let planner = ReplicaPlanner(
             group: record.group, purpose: record.plan.purpose, policy: record.policy, table: table, writers: record.writers)
-        return planner.stepsTowardBalance(from: record.plan).first { freeBytes($0.to) >= freeBytes($0.from) / 2 }?.plan
+        return planner.stepsTowardBalance(from: record.plan).filter { step in
+            freeBytes(step.to) >= freeBytes(step.from) / 2
+                && (record.kind == .volume || !planning.isBackingOff(record, to: step.to, nodes: record.settledNodes, now: node.now))
+        }
     }
 
     /// A group without a majority cannot move. Its plan must then keep naming its voters, which is how other nodes know that it is

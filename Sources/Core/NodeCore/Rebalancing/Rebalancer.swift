@@ -42,6 +42,8 @@ struct Rebalancer {
         _ = fills.update(id) { $0.endRequest(hasFailed: hasFailed, lacking: lacking) }
     }
 
+    mutating func noteFullDisk(in id: GroupID) { _ = fills.update(id) { $0.wasRefusedSpace = true } }
+
     mutating func acceptLosses(of id: GroupID) { _ = fills.update(id) { $0.acceptLosses() } }
 
     /// Call when a node has returned: it may have chunks that were lacking.
