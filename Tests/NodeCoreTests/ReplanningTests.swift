@@ -86,6 +86,41 @@ import Testing
         #expect(cluster.hosts[3].state.version(of: volume) == VersionID(1))
     }
 
+    @Test func aVolumeIsReadableAndNamedWhileItsChangeOfRegionsIsStuck() throws {
+        let (cluster, volume) = try start(["a": 1, "b": 1, "c": 1], stored: ["a", "b"], home: "a")
+        let (content, writer) = (ClusterDriver.bytes(9_000, seed: 1), try cluster.open(volume, on: 0))
+        try cluster.put(content, as: "f", writer, on: 0)
+        _ = try cluster.commit(writer, on: 0)
+        cluster.isStarved = { $0 == 2 }
+        try move(volume, to: ["c"], cluster)
+        cluster.run(for: .seconds(3))
+        #expect(throws: FileFailure.self) { try cluster.open(volume, on: 0) }
+        func expectStuck(waitingFor awaited: String) throws {
+            cluster.run(for: .seconds(30))
+            for node in 0...1 {
+                let outages = cluster.hosts[node].state.outages.map { "\($0.subject) is \($0.condition)" }
+                #expect(outages == ["volume 'v' is stuck in a change of regions, waiting for \(awaited)"])
+                let session = try cluster.open(volume, on: node)
+                let file = try cluster.openFile("f", .read, session, on: node).handle
+                #expect(try cluster.perform(.read(handle: file, offset: 0, length: 9_000), session, on: node).data == content)
+            }
+            // No new region can store these chunks.
+            #expect(throws: FileFailure.self) {
+                let session = try cluster.open(volume, on: 0)
+                try cluster.put(ClusterDriver.bytes(9_000, seed: 2), as: "g", session, on: 0)
+                _ = try cluster.commit(session, on: 0)
+            }
+        }
+        cluster.fail(2)
+        try expectStuck(waitingFor: "node node3")
+        _ = try cluster.change(.removeNode(NodeID(3), force: true), on: 0).get()
+        try expectStuck(waitingFor: "nodes in its new regions")
+        try move(volume, to: ["a", "b"], cluster)
+        try awaitMove(volume, cluster)
+        #expect(cluster.hosts[0].state.outages.isEmpty)
+        #expect(try commit(volume, cluster, on: 0) == VersionID(2))
+    }
+
     /// The leader drains, but cannot hand over before its replacement has a copy of everything.
     @Test func theCopyOfALeaderThatLeavesDoesNotCount() throws {
         let cluster = TestCluster([.init(name: "a", nodes: 4)], roundTrip: { _, _ in 20 }, seed: 4, grace: .seconds(3_000))

@@ -4,6 +4,8 @@ package import Primitives
 package struct Outage: Hashable, Sendable {
     /// From the least to the most severe. The raw values appear in JSON and in metrics.
     package enum State: String, CaseIterable, Sendable {
+        /// A volume's change of regions cannot complete. It can be read, but commits may fail for lack of copies in the new regions.
+        case moving
         /// A majority of the voters is up, and has no leader.
         case election
         /// Too few voters are up. It ends when they return with their data.
@@ -40,6 +42,7 @@ package struct Outage: Hashable, Sendable {
     package var condition: String {
         let (names, plural) = (nodes.joined(separator: ", "), nodes.count == 1 ? "" : "s")
         return switch state {
+        case .moving: "stuck in a change of regions, waiting for " + (nodes.isEmpty ? "nodes in its new regions" : "node\(plural) \(names)")
         case .election: "waiting for an election"
         case .waiting: nodes.isEmpty ? "waiting for a voter that has its data" : "waiting for node\(plural) \(names)"
         case .founding: nodes.isEmpty ? "waiting for a node to join the cluster" : "waiting for founder\(plural) \(names)"
@@ -49,6 +52,7 @@ package struct Outage: Hashable, Sendable {
 
     package var advice: String {
         switch state {
+        case .moving: "start or add those nodes, or change the regions back with `atoll volume regions`; until then commits may fail"
         case .election: "if this lasts, check the nodes' logs"
         case .waiting:
             "start or reconnect the missing nodes, or check their disks; if their data is gone for good, see `atoll node recover`"

@@ -47,7 +47,7 @@ enum OpenAPISchemas {
         "TimelineEntry": {"type": "object", "properties": {"time": {"type": "string"}, "time_ns": {"type": "integer"},
             "kind": {"enum": ["fault", "recovery", "election", "move"]}, "message": {"type": "string"}}},
         "Outage": {"type": "object", "properties": {"group": {"type": "integer"}, "filesystem": {"type": ["string", "null"]},
-            "subject": {"type": "string"}, "state": {"enum": ["election", "waiting", "founding", "lost"]},
+            "subject": {"type": "string"}, "state": {"enum": ["moving", "election", "waiting", "founding", "lost"]},
             "nodes": {"type": "array", "items": {"type": "string"}}, "condition": {"type": "string"}, "advice": {"type": "string"}}},
         "Group": {"type": "object", "properties": {"group": {"type": "integer"}, "filesystem": {"type": ["string", "null"]},
             "bytes": {"type": "integer"}, "files": {"type": "integer"},

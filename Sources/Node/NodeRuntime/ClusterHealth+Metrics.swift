@@ -53,7 +53,8 @@ extension [Outage] {
                 ("state", outage.state.rawValue),
             ]
             return NodeStatus.Metric(
-                name: "atoll_group_unavailable", help: "1 for each Raft group that cannot commit.", kind: .gauge, labels: labels, value: 1)
+                name: "atoll_group_unavailable", help: "1 for each Raft group that cannot commit or move.", kind: .gauge, labels: labels,
+                value: 1)
         }
     }
 }
@@ -62,7 +63,8 @@ extension [PartialFault] {
     var metrics: [NodeStatus.Metric] {
         prefix(100).map {
             NodeStatus.Metric(
-                name: "atoll_partial_fault", help: "1 for this node's stalled or slow disk, and for each of its cut or flapping links.",
+                name: "atoll_partial_fault",
+                help: "1 for this node's stalled or slow disk, and for each of its cut or flapping links.",
                 kind: .gauge, labels: [("kind", $0.kind.rawValue), ("peer", $0.peer ?? "")], value: 1)
         }
     }

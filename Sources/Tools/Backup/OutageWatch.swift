@@ -36,7 +36,7 @@ final class OutageWatch: Sendable {
 
     /// A node that does not answer is left to the requests of the work itself.
     private func poll(_ source: FilesystemReport) async throws {
-        guard let outages = try? await client.status().outages.filter({ $0.state != .election }) else { return }
+        guard let outages = try? await client.status().outages.filter({ $0.state != .election && $0.state != .moving }) else { return }
         let now = ContinuousClock.now
         let start = since.withLock { since in
             let earlier = since

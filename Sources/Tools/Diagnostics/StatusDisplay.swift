@@ -55,7 +55,8 @@ package enum StatusDisplay {
         }
         for outage in ClusterOutages.merged(rows) {
             let text = Terminal.escaped("\(outage.subject) is \(outage.condition); \(outage.advice)")
-            Terminal.line(Terminal.outputIsTerminal ? "Unavailable: \(text)." : "unavailable\t\(text)")
+            let label = outage.state == .moving ? "Degraded" : "Unavailable"
+            Terminal.line(Terminal.outputIsTerminal ? "\(label): \(text)." : "\(label.lowercased())\t\(text)")
         }
         for fault in ClusterOutages.describePartialFaults(rows) {
             let text = Terminal.escaped(fault.text)

@@ -66,4 +66,17 @@ extension RegionScope: XDRCodable {
 extension FilesystemRecord {
     /// The regions with replicas and durable content.
     package var storingRegions: [RegionID] { plan.regions.filter(policy.scope.stores) }
+
+    /// Whether a change of regions cannot complete: a planned voter is down before the replicas have moved, or the plan has fallen back to
+    /// the former regions because the new voters were removed.
+    package func isRegionChangeStuck(isUp: (NodeID) -> Bool) -> Bool {
+        guard policy.scope.isChanging else { return false }
+        return plan.voters.contains { !policy.scope.stores($0.region) || !isSettled && !isUp($0.node) }
+    }
+
+    /// Whether clients in the region may open sessions. The former regions still have all content while a change is stuck. Their commits
+    /// need copies in the new regions, as at any time during a change.
+    package func serves(_ region: RegionID, isUp: (NodeID) -> Bool) -> Bool {
+        policy.scope.admits(region) || policy.scope.former.contains(region) && isRegionChangeStuck(isUp: isUp)
+    }
 }

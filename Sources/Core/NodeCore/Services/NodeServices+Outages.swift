@@ -10,8 +10,17 @@ extension NodeServices {
         guard record.isActive else { return nil }
         // A plan that has never been reached is the first one, which the group began with.
         let isSettled = record.isSettled || record.settledPlan == 0
-        return outage(of: record.group, planned: record.plan.voters.map(\.node), isSettled: isSettled, record.id) { subject(of: record) }
+        let planned = record.plan.voters.map(\.node)
+        let found = outage(of: record.group, planned: planned, isSettled: isSettled, record.id) { subject(of: record) }
+        guard record.isRegionChangeStuck(isUp: { swim.isPresent($0) }) else { return found }
+        // Without a replica, this node does not know which voters count during a move.
+        if let found, isSettled || groups.contains(record.group) { return found }
+        let down = planned.filter { !swim.isPresent($0) }.map { nodeName($0) }
+        return Outage(group: record.group, filesystem: record.id, subject: subject(of: record), state: .moving, nodes: down)
     }
+
+    /// Whether clients may open sessions on this node.
+    func serves(_ record: FilesystemRecord) -> Bool { record.serves(settings.region, isUp: { swim.isPresent($0) }) }
 
     func subject(of record: FilesystemRecord) -> String {
         label(record.id) + (record.environment == .main ? "" : " in \(record.environment)")

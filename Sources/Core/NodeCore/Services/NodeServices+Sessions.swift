@@ -30,7 +30,7 @@ extension NodeServices {
         guard let record = catalogRecord(filesystem), record.isActive else {
             throw .sessionRefused(.notFound, filesystem, "no such \(filesystem.kind.noun)", "it may have been deleted; list what exists")
         }
-        guard record.policy.scope.admits(settings.region) else { throw refusalOfRegion(record.group, FileFailure.Wording.openSession) }
+        guard serves(record) else { throw refusalOfRegion(record.group, FileFailure.Wording.openSession) }
         // Serial numbers in ids with an owner wrap around, and a long-lived session may still have this one.
         while sessions.contains(identifiers.nextSession(owner: options.owner)) { identifiers.advanceSession() }
         var options = options

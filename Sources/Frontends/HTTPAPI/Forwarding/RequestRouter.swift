@@ -42,6 +42,7 @@ final class RequestRouter: Sendable {
         // The route reports a volume that does not exist.
         let catalog = await service.catalog { $0.filesystems[id].map { regions.allSatisfy($0.policy.scope.admits) } ?? false }
         guard let record = catalog.filesystems[id], let outside = regions.first(where: { !record.policy.scope.admits($0) }) else { return }
+        if regions.allSatisfy(record.policy.scope.mayHold), await isStuck(record) { return }
         guard request.principal.allows(record, write: false) else { throw Principal.denied(method, id.description) }
         try record.requireAdmission(of: outside, method)
     }
@@ -66,7 +67,19 @@ final class RequestRouter: Sendable {
         guard !record.plan.contains(await ownID()) else {
             return route.prefersLeader ? try await otherLeader(of: id, for: request) : try await substitutes(for: id, request)
         }
-        return try await addresses(of: record.plan.replicas.map(\.node), for: request)
+        guard record.policy.scope.isChanging, await isStuck(record) else {
+            return try await addresses(of: record.plan.replicas.map(\.node), for: request)
+        }
+        // The replicas that the plan has dropped still serve. Only their own nodes know of them.
+        let status = await service.status()
+        guard !status.groups.contains(where: { $0.id == record.group }) else { return nil }
+        let former = status.members.filter { $0.id != status.node && record.policy.scope.former.contains($0.region) }.map(\.id)
+        return try await addresses(of: record.plan.replicas.map(\.node) + former, for: request)
+    }
+
+    private func isStuck(_ record: FilesystemRecord) async -> Bool {
+        let live = await service.status().liveMembers(among: record.plan.voters.map(\.node)).map(\.id)
+        return record.isRegionChangeStuck(isUp: live.contains)
     }
 
     /// Fails if the request arrived over TLS and none of the live nodes has an HTTPS listener.

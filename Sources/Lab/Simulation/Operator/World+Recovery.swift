@@ -45,7 +45,7 @@ extension World {
             for record in host.state.catalog.filesystems.values where record.isStored && operations.rebuilt.contains(record.group) {
                 if ids.contains(where: record.plan.contains) { return "a plan of \(record.label) without the lost nodes" }
             }
-            if let outage = host.state.outages.first(where: { operations.rebuilt.contains($0.group) }) {
+            if let outage = host.state.outages.first(where: { $0.state != .moving && operations.rebuilt.contains($0.group) }) {
                 return "\(outage.subject), which is \(outage.condition)"
             }
         }

@@ -52,7 +52,9 @@ package struct MajorityRecovery {
             // A commit waits for the regions of the plan that its node knows.
             let planned = try await survivors.ask { try await $0.filesystems() }.joined().filter { rebuilt.contains($0.group) }
             guard !planned.contains(where: { ($0.voters + $0.learners).contains(where: survivors.lost.contains) }) else { return false }
-            return try await survivors.ask { try await $0.status().outages }.joined().allSatisfy { !rebuilt.contains($0.group) }
+            return try await survivors.ask { try await $0.status().outages }.joined().allSatisfy {
+                $0.state == .moving || !rebuilt.contains($0.group)
+            }
         }
         let next = " Add nodes to restore redundancy, and run `atoll doctor`."
         try finish(try await plan(), "Rebuilt \(rebuilt.count) Raft \(rebuilt.count == 1 ? "group" : "groups").\(next)")
