@@ -1,3 +1,4 @@
+import Consensus
 import FileAPI
 import NodeCore
 import Primitives
@@ -70,6 +71,22 @@ import Testing
         }
         #expect(try content() == [2])
         for operation in [.unlock(handle: handle, range: Self.range), lock, read] { #expect(failure(operation) == nil) }
+    }
+
+    /// A leader with a stalled disk keeps trying to transfer its leadership, and drops proposals meanwhile.
+    @Test func aDeadHoldersLockEndsAfterAnAbortedTransfer() throws {
+        let leader = try #require(cluster.leader(of: filesystem))
+        cluster.fail(Self.remote)
+        cluster.stalls = { _, message in
+            guard case .raft(let batch) = message else { return false }
+            return batch.items.contains { if case .timeoutNow = $0.message { true } else { false } }
+        }
+        cluster.post(.diskStalled(true), to: leader, after: .zero)
+        cluster.run(for: .seconds(40))
+        cluster.post(.diskStalled(false), to: leader, after: .zero)
+        cluster.run(for: .seconds(50))
+        try #require(cluster.leader(of: filesystem) == leader && !cluster.stalled.isEmpty)
+        try writeUnderLock([2], on: leader)
     }
 
     @Test func anIdleHolderKeepsItsLockAcrossAChangeOfLeader() throws {

@@ -1,5 +1,6 @@
 import Catalog
 import FileAPI
+import FileServer
 import Namespace
 import Primitives
 
@@ -25,6 +26,20 @@ struct FileLeader {
         for key in leases.expire(term: node.settings.sessionLease, now: node.now) {
             guard node.groups.with(key.group, { $0.isLeader }) == true else { continue }
             node.proposeInBackground(.endSession(key.node, key.session), to: key.group, onlyAsLeader: true, within: .seconds(30))
+        }
+    }
+
+    /// A proposal to end a session can be lost, as during a transfer of leadership that is then aborted. A holder without a lease
+    /// therefore gets a new one, whose expiry repeats the proposal.
+    private mutating func leaseRemainingHolders(_ node: NodeServices) {
+        for group in node.groups.keys(where: { $0.isLeader && $0.filesystem?.kind == .nfs }) {
+            guard let files = node.groups.with(group, { $0.machine.files }) ?? nil else { continue }
+            for holder in files.locks.holders {
+                leases.grant(ServerSessionKey(group: group, node: holder.node, session: holder.session), now: node.now)
+            }
+            for client in files.nfsClients.entries {
+                leases.grant(ServerSessionKey(group: group, node: client.node, session: client.session), now: node.now)
+            }
         }
     }
 
@@ -57,6 +72,7 @@ struct FileLeader {
 
     /// Runs every second.
     mutating func tick(_ node: inout NodeServices) {
+        if node.now.nanoseconds / 1_000_000_000 % 5 == 0 { leaseRemainingHolders(node) }
         expireLeases(&node)
         stages.expire(now: node.now, into: &node.effects)
         if node.now.nanoseconds / 1_000_000_000 % 5 == 0 { openFiles.expire(now: node.now) }

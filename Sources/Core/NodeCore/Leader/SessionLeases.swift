@@ -20,6 +20,8 @@ struct SessionLeases {
     func revokedAt(_ key: ServerSessionKey) -> Instant? { revoked[key] }
 
     mutating func renew(_ key: ServerSessionKey, now: Instant) { renewed[key] = now }
+    /// Starts a lease unless there is one.
+    mutating func grant(_ key: ServerSessionKey, now: Instant) { if !renewed.contains(key) { renewed[key] = now } }
     mutating func release(_ key: ServerSessionKey) { _ = renewed.remove(key) }
 
     mutating func revoke(_ key: ServerSessionKey, now: Instant) {
