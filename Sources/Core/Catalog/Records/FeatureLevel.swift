@@ -84,6 +84,11 @@ package struct FeatureLevel: Hashable, Comparable, Sendable, CustomStringConvert
     /// Batches of a volume's mount with files over 64 KiB. Any node may have to replay them from the mount's journal.
     package static let largeFills = FeatureLevel(18)
 
+    /// The catalog records that a drain has finished, so that later moves do not reopen it.
+    package static let recordedDrains = FeatureLevel(19)
+    /// A rebuild also skips the numbers of exclusive writers' claims.
+    package static let claimGaps = FeatureLevel(19)
+
     /// The level of a node that declares none: that of the first release.
     package static let baseline = FeatureLevel(4)
     /// The highest level that this program supports.

@@ -133,8 +133,3 @@ extension CatalogState {
     /// Whether a draining node has nothing left that others need.
     package func isDrained(_ node: NodeID) -> Bool { nodes[node]?.state == .draining && holdings(of: node) == nil }
 }
-
-extension FeatureLevel {
-    /// The catalog records that a drain has finished, so that later moves do not reopen it.
-    package static let recordedDrains = FeatureLevel(19)
-}

@@ -29,6 +29,9 @@ package struct WriterTable: Hashable, Sendable {
             hint: "write through that mount, or unmount it; if it is dead, mount with --exclusive --take-over")
     }
 
+    /// The current claim stays valid. A writer whose claim was lost is fenced, because no later claim gets its number.
+    mutating func skipLostClaims() { lastClaim += 1_000_000 }
+
     mutating func apply(_ change: WriterChange, at time: WallTime) throws(NamespaceError) {
         switch change {
         case .claim(let nonce, let name, let takeOver):

@@ -18,4 +18,7 @@ extension NamespaceState {
         let id = VersionID(version.rawValue + Self.lostVersionGap)
         history.append(VersionRecord(id: id, time: time, info: info, digest: tree.digest, tree: tree))
     }
+
+    /// The same for the claims of a volume's exclusive writers. It is separate because older logs have rebuilds that skipped none.
+    package mutating func skipLostClaims() { writers.skipLostClaims() }
 }

@@ -27,7 +27,8 @@ extension NodeState {
         case .rebuild(let group, let order):
             let isClone = node.withRecord(of: group) { $0.options.origin != nil }
             guard isClone != nil || group == .catalog else { return }
-            let command = isClone.map { FilesCommand(stamp: nil, at: node.wallTime, body: .rebuilt(isClone: $0)).xdrBytes }
+            let (time, skipsClaims) = (node.wallTime, node.supports(.claimGaps))
+            let command = isClone.map { FilesCommand(stamp: nil, at: time, body: .rebuilt(isClone: $0, skipsClaims: skipsClaims)).xdrBytes }
             driveRaft(.group(group, .rebuild(order, command: command)))
         }
     }

@@ -97,9 +97,9 @@ extension FilesCommand: XDRCodable {
             writer.write(node)
             writer.write(session)
         case .tick: writer.write(UInt32(8))
-        case .rebuilt(let isClone):
+        case .rebuilt(let isClone, let skipsClaims):
             writer.write(UInt32(15))
-            writer.write(isClone)
+            writer.write(UInt32(isClone ? 1 : 0) | UInt32(skipsClaims ? 2 : 0))
         case .client(let node, let request):
             writer.write(UInt32(9))
             writer.write(node)
@@ -168,7 +168,10 @@ extension FilesCommand: XDRCodable {
         case 20:
             let (request, page): (HoldRequest, HeldContent.Page) = (try reader.value(), try reader.value())
             body = .hold(request, .content(generation: page.generation, page.chunks, floor: try reader.uint64()))
-        case 15: body = .rebuilt(isClone: try reader.bool())
+        case 15:
+            let flags = try reader.uint32()
+            guard flags < 4 else { throw .badValue(what: "flags of a rebuild", value: UInt64(flags)) }
+            body = .rebuilt(isClone: flags & 1 != 0, skipsClaims: flags & 2 != 0)
         case let other: throw .badValue(what: "file system's command", value: UInt64(other))
         }
         return body

@@ -31,7 +31,8 @@ package struct FilesCommand: Hashable, Sendable {
         /// Of a resumable session (see `HoldTable`). Requires `FeatureLevel.sessionHolds`.
         case hold(HoldRequest, HoldAction)
         /// The group was rebuilt from a surviving replica. Only nodes of feature level 8 take part in that.
-        case rebuilt(isClone: Bool)
+        /// `skipsClaims` requires `FeatureLevel.claimGaps`.
+        case rebuilt(isClone: Bool, skipsClaims: Bool = false)
     }
 
     /// What an upload holds.
@@ -193,10 +194,11 @@ package struct FilesMachine: Sendable {
             uploads.drop(node: node, session: session)
             return .done
         case .hold(let request, let action): return try perform(action, request, at: command.at, adopting: &adopting)
-        case .rebuilt(let isClone):
+        case .rebuilt(let isClone, let skipsClaims):
             // A version would make an unfinished clone look complete.
             let isUnfinished = isClone && namespace.version == VersionID(0)
             namespace.skipLostNumbers(sealing: filesystem.kind == .volume && !isUnfinished, time: command.at)
+            if skipsClaims, filesystem.kind == .volume, !isUnfinished { namespace.skipLostClaims() }
             return .done
         case .tick:
             uploads.tick()
