@@ -340,7 +340,10 @@ let package = Package(
         tests("Reports", ["Primitives", "Workloads"]),
         tests(
             "Simulation",
-            ["Primitives", "FileAPI", "Catalog", "Membership", "NodeCore", "Workloads", "Reports", "Comparison", "StorageSimulation"]),
+            [
+                "Primitives", "FileAPI", "Catalog", "Consensus", "Membership", "NodeCore", "Workloads", "Reports", "Comparison",
+                "StorageSimulation",
+            ]),
         tests("Comparison", ["Primitives", "FileAPI", "FileService", "FileTrace", "Workloads", "Reports", "Simulation", nioCore]),
         tests(
             "StorageSimulation",

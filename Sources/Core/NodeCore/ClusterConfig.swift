@@ -60,6 +60,8 @@ package struct NodeSettings: Sendable {
     package var mutant: NodeMutant?
     /// For the simulator, whose checker must see every version.
     package var revealsDroppedVersions = false
+    /// For the simulator, which must then call `NodeState.takeAppliedEntries` after every event.
+    package var revealsAppliedEntries = false
     package init(id: NodeID, region: RegionID) {
         self.id = id
         self.region = region

@@ -101,6 +101,7 @@ struct ClusterRun {
                     checks: world.statistics.checks.checked)
                 if !onProgress(progress) { stopped = true }
             }
+            if world.mustStopAtDivergence { stopped = true }
             return stopped || isDone(&world)
         }
         lastProgress = last

@@ -113,6 +113,7 @@ extension NodeState {
             return false
         }
         node.counters.entriesApplied += 1
+        if node.settings.revealsAppliedEntries { node.groupHost.appliedEntries.append((group: id, entry: entry)) }
         if let waiting = node.groups.update(id, { $0.proposals.takeApplied(entry.index) }) ?? nil {
             if waiting.term == entry.term, let reply {
                 node.answerProposer(waiting.who, reply, timing: node.timing(waiting, entry.index, of: id))

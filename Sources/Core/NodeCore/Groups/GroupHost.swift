@@ -20,6 +20,8 @@ struct GroupHost {
     /// The large entries and proposals that jobs are working on.
     var applying = OrderedTable<GroupID, PendingEntry>()
     var inspections = OrderedTable<WaitToken, PendingInspection>()
+    /// Empty without `NodeSettings.revealsAppliedEntries`.
+    var appliedEntries: [(group: GroupID, entry: RaftEntry)] = []
 
     mutating func restore(_ id: GroupID, _ log: RaftRestored) {
         restored[id] = log

@@ -109,6 +109,8 @@ package enum Mutant: String, CaseIterable, Sendable {
     case relaysIgnoreRegions = "relays-ignore-regions"
     /// No node notices that its disk is stalled.
     case stallsIgnored = "stalls-ignored"
+    /// A deleted replica returns without its term and vote, and campaigns with a log that it has only partly replayed.
+    case returningReplicaForgets = "returning-replica-forgets"
 
     /// Most alter the stand-in for disks, or were pinned with it.
     package var needsStandIn: Bool { self != .marksLost }
@@ -130,7 +132,7 @@ package enum Mutant: String, CaseIterable, Sendable {
         case .readWithoutConfirmation, .leaseWithoutBound, .leaseWithoutDrift, .lockShared, .sharedBesideExclusive, .unlockIgnored,
             .renameInTwo, .callsNeverExpire:
             .linearizability
-        case .snapshotWithoutLastEntry, .commitAlone, .ackBeforeAppend: .convergence
+        case .snapshotWithoutLastEntry, .commitAlone, .ackBeforeAppend, .returningReplicaForgets: .convergence
         case .snapshotCutsLog, .holesInLog: .format
         case .lockRefused: .liveness
         case .noRelays, .stallsIgnored: .expectation
@@ -145,6 +147,7 @@ package enum Mutant: String, CaseIterable, Sendable {
         case .leaseWithoutBound: .leaseWithoutBound
         case .leaseWithoutDrift: .leaseWithoutDrift
         case .voteNotPersisted: .promiseForgotten
+        case .returningReplicaForgets: .returningReplicaForgets
         default: nil
         }
     }

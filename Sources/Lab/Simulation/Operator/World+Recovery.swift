@@ -60,6 +60,7 @@ extension World {
             operations?.rebuilt.append(item.group)
             if let place = place(of: item.group) { expectLossOfChanges(place) }
             let order = mutant == .rebuildFromOldest && item.group != .catalog ? orderForOldest(item) : item.order
+            expectRebuild(of: item.group)
             handle(.recovery(.rebuild(item.group, order)), on: Self.index(of: order.source))
         }
         return "the rebuild"

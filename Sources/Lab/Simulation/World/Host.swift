@@ -26,6 +26,7 @@ final class Host {
     var program = Program.current
     var level = FeatureLevel.newest
     var disk = Disk()
+    var ledger = ReplicaLedger()
     var stallDetector = StallDetector()
 
     /// The operator has shut it down for good.

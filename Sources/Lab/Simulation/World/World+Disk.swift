@@ -25,6 +25,7 @@ extension World {
     // MARK: The log
 
     mutating func persist(_ token: UInt64, _ writes: [(GroupID, RaftPersist)], _ node: Int) {
+        hosts[node].ledger.noteWrites(writes, token: token)
         if let storage = storage(node) {
             storage.append(writes, token: token)
             return beginSync(node, storage)

@@ -65,13 +65,12 @@ extension World {
             }
             statistics.checks.count(.election)
             unrestUntil = max(unrestUntil, now)
-            let key = LeaderKey(group: group, term: term)
             // A rebuilt group may reuse a term that only lost nodes have seen.
             let wasRebuilt = operations?.rebuilt.contains(group) == true
-            if let known = leaders[key], known != hosts[node].id, !wasRebuilt || !hosts[Self.index(of: known)].isRetired {
+            let id = hosts[node].id
+            if let known = elections.note(leader: id, of: group, term: term), !wasRebuilt || !hosts[Self.index(of: known)].isRetired {
                 violate(.election, "\(known) and \(hosts[node].id) lead \(group) in term \(term)")
             }
-            leaders[key] = hosts[node].id
             // A machine that was paused may win an election that is long over.
             guard wasRebuilt || term >= failovers.newestTerms[group] ?? 0 else { return }
             failovers.newestTerms[group] = term
@@ -81,8 +80,9 @@ extension World {
         case .contentLost(let id, let name, let chunks, let files):
             trace.line(now, "n\(node + 1) no node gives \(chunks) chunks of \(files) files of \(name)")
             checkReportedLoss(of: id, on: node)
+        case .groupRemoved(let group): checkDeletion(of: group, on: node)
         case .left: after(1_000_000, .hasLeft(node: node, life: hosts[node].life))
-        case .member, .region, .groupStarted, .groupRemoved, .joined, .joinDelayed, .handedOver, .movePaused, .emptyingTrash, .spaceNeeded,
+        case .member, .region, .groupStarted, .joined, .joinDelayed, .handedOver, .movePaused, .emptyingTrash, .spaceNeeded,
             .relay, .flappingLink, .disk, .slowDisk:
             break
         }

@@ -70,6 +70,7 @@ extension World {
         if options.storage == .real { settings.raft.maximumAppendBytes = 256 << 10 }
         settings.mutant = mutant?.node ?? nodeMutant
         settings.revealsDroppedVersions = true
+        settings.revealsAppliedEntries = true
         let seeds = (0..<options.nodeCount).filter { $0 != index }.prefix(16).map(Self.peer)
         // Who joins later knows no founders, only whom to ask.
         var cluster = cluster
@@ -121,6 +122,7 @@ extension World {
         }
         statistics.restarts += 1
         let host = hosts[node]
+        host.ledger.noteRestart(from: restored)
         host.state = makeState(node, host.region, host.clock, host.program, host.level, store: host.store, restored: restored)
         start(node)
     }

@@ -79,8 +79,8 @@ struct World {
     var cuts: [UInt16] = []
     /// What is in a chunk, wherever it lies; looked up only.
     var contents: [ChunkID: Content] = [:]
-    /// The region and the node of whoever leads a group in a term; looked up only.
-    var leaders: [LeaderKey: NodeID] = [:]
+    var elections = ElectionHistory()
+    var agreement = EntryAgreement()
     /// Copies that a fault of this world took from a disk on which they lay durably (`World+Durability`). Looked up only.
     var takenCopies: [ChunkID: [TakenCopy]] = [:]
     /// Chunks whose last intact copy was swept or drained, because a fault took the others after they were verified. Looked up only.
@@ -135,11 +135,6 @@ struct World {
     var writeTimeline: RunTimeline?
     private var timerSerial: UInt64 = 0
     private var effects: [Effect] = []
-
-    struct LeaderKey: Hashable {
-        let group: GroupID
-        let term: UInt64
-    }
 
     /// Civil time at the world's beginning: 2026-01-01T00:00:00Z.
     static let civilOrigin: Int64 = 1_767_225_600_000_000_000
@@ -248,6 +243,7 @@ struct World {
         if dies(of: event, node) { return }
         statistics.nodeEvents += 1
         if case .snapshotReceived = event { hosts[node].snapshotReceivedAt = now }
+        noteDurable(by: event, on: node)
         let local = Instant(nanoseconds: hosts[node].clock.local(now))
         trace.note(event, node: node, at: now)
         var effects = self.effects
@@ -273,6 +269,7 @@ struct World {
     }
 
     mutating func interpret(_ effects: inout [Effect], of node: Int) {
+        checkAppliedEntries(on: node)
         effectHash?.add(effects, of: node)
         effects.drain { interpret($0, of: node) }
         self.effects = effects
