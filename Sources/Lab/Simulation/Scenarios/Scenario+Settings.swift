@@ -68,9 +68,9 @@ extension Scenario {
             options.driftPPM = try node.table(["drift_ppm"])["drift_ppm"]?.integer(in: 0...45_000) ?? options.driftPPM
         }
         if let node = table["nodes_settings"] {
-            let settings = try node.table([
-                "snapshot_entries", "chunk_size", "encode_messages", "upkeep_interval_s", "garbage_grace_s", "replica_grace_s",
-            ])
+            let keys = ["snapshot_entries", "chunk_size", "encode_messages", "upkeep_interval_s", "garbage_grace_s", "replica_grace_s"]
+            let settings = try node.table(keys + SizeLimits.keys)
+            options.limits = try SizeLimits(settings: settings)
             if let node = settings["snapshot_entries"] { options.snapshotEntries = UInt64(try node.integer(in: 1...10_000_000)) }
             if let node = settings["chunk_size"] { options.chunkBytes = try node.bytes(in: 4_096...(64 << 20)) }
             if let node = settings["upkeep_interval_s"] {

@@ -26,6 +26,8 @@ extension Scenario {
         scenario.drawJobs(seed)
         scenario.drawRecovery(seed)
         SwarmFeatures(seed: seed).draw(&scenario)
+        var limits = SwarmLimits(seed: seed)
+        limits.draw(&scenario)
         return scenario
     }
 

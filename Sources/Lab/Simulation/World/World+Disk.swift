@@ -39,9 +39,9 @@ extension World {
     mutating func beginSync(_ node: Int) {
         guard hosts[node].disk.syncing == 0 else { return }
         guard !hosts[node].disk.isFull else { return after(250_000_000, .logRetry(node: node, life: hosts[node].life)) }
-        hosts[node].disk.syncing = hosts[node].disk.pending.count
+        hosts[node].disk.syncing = min(hosts[node].disk.pending.count, options.limits.writeBatch)
         guard hosts[node].disk.syncing > 0 else { return }
-        let bytes = hosts[node].disk.pending.reduce(0) { sum, write in
+        let bytes = hosts[node].disk.pending.prefix(options.limits.writeBatch).reduce(0) { sum, write in
             write.parts.reduce(sum) { $0 + $1.1.entries.reduce(64) { $0 + Int64($1.size) } }
         }
         after(diskDelay(node, bytes: bytes), .logSynced(node: node, life: hosts[node].life))

@@ -59,6 +59,7 @@ extension World {
             incarnation: UInt64(max(1, civil / 1_000_000_000)), run: chance.next(),
             facts: MemberFacts(wireVersion: UInt32(program.versions.upperBound)))
         var settings = NodeSettings(id: id, region: region)
+        options.limits.apply(to: &settings)
         settings.snapshotEntries = options.snapshotEntries
         settings.upkeep.interval = options.upkeepInterval
         settings.garbage.grace = options.garbageGrace
@@ -67,7 +68,7 @@ extension World {
         settings.swim.wire = UInt32(program.versions.lowerBound)...UInt32(program.versions.upperBound)
         settings.raft.mutant = mutant?.raft
         // A log segment must hold the largest append, and simulated disks have segments as small as 512 KiB.
-        if options.storage == .real { settings.raft.maximumAppendBytes = 256 << 10 }
+        if options.storage == .real { settings.raft.maximumAppendBytes = min(settings.raft.maximumAppendBytes, 256 << 10) }
         settings.mutant = mutant?.node ?? nodeMutant
         settings.revealsDroppedVersions = true
         settings.revealsAppliedEntries = true

@@ -43,6 +43,7 @@ package struct WorldOptions: Sendable {
     package var encodes = false
     /// Entries after which a node saves a snapshot.
     package var snapshotEntries: UInt64 = 8_192
+    var limits = SizeLimits()
 
     /// Pause between a node's rounds of looking after its chunks, and for how long nobody must have touched
     /// a chunk that is collected.
