@@ -81,6 +81,13 @@ import Workloads
         }
     }
 
+    @Test func aSlowLinkSendsItsQueueAtFullSpeedAfterwards() {
+        var link = path(roundTrip: 10, window: 1 << 20, bytesPerSecond: 1_000_000)
+        link.throttle = (bytesPerSecond: 1_000, until: 2_000_000_000)
+        let departures = [link.take(1_000, from: 0, now: 0), link.take(2_000, from: 0, now: 0)]
+        #expect(departures == [1_000_000_000, 2_001_000_000])
+    }
+
     private func path(roundTrip: Int, window: UInt64, bytesPerSecond: UInt64, loss: Double = 0) -> Path {
         Path(
             RegionMap.Link(

@@ -36,6 +36,8 @@ package enum Fault: Hashable, Sendable {
     case shift(RegionID, RegionID, nanoseconds: Int64)
     /// Additional loss between two regions, in 1/10,000.
     case lossy(RegionID, RegionID, loss: Int)
+    /// The link between two regions has a lower capacity for a while, in both directions.
+    case slowLink(RegionID, RegionID, bytesPerSecond: Int64, nanoseconds: Int64)
     case leave(Int)
     /// Another program is started on the machine: it speaks these versions of the wire.
     case upgrade(Int, oldest: Int, newest: Int, isPoisoned: Bool)
@@ -92,7 +94,7 @@ extension Fault {
     /// In nanoseconds, where it ends by itself.
     var span: Int64 {
         switch self {
-        case .pause(_, let span), .stallPackets(_, let span), .stallDisk(_, let span): span
+        case .pause(_, let span), .stallPackets(_, let span), .stallDisk(_, let span), .slowLink(_, _, _, let span): span
         default: 0
         }
     }
@@ -158,6 +160,9 @@ extension World {
         case .weather(let weather): self.weather = weather
         case .shift(let a, let b, let span): change(a, b) { $0.shift = span }
         case .lossy(let a, let b, let loss): change(a, b) { $0.loss = loss }
+        case .slowLink(let a, let b, let rate, let span):
+            let end = now + span
+            change(a, b) { $0.throttle = (bytesPerSecond: rate, until: end) }
         case .leave(let node): if hosts[node].isUp { handle(.leave, on: node) }
         case .atLeader: preconditionFailure("is placed above")
         case .upgrade(let node, let oldest, let newest, let isPoisoned): upgrade(node, Program(oldest...newest, isPoisoned: isPoisoned))
@@ -209,6 +214,7 @@ extension World {
         weather.duplication = 0
         weather.reordering = 0
         for place in paths.indices { (paths[place].shift, paths[place].loss) = (0, 0) }
+        for place in paths.indices { paths[place].throttle = nil }
         for node in hosts.indices where !hosts[node].isLeftOut {
             // A stopped process goes on when its time is over: what waits for it is in the heap.
             // Whoever is left with a program that does not do gets one that does.
@@ -271,6 +277,7 @@ extension World {
         case .shift(let a, let b, let span): "latency between \(a) and \(b) rises by \(seconds(span))"
         case .lossy(let a, let b, 0): "packets between \(a) and \(b) are no longer lost"
         case .lossy(let a, let b, let loss): "\(loss / 100) percent of packets between \(a) and \(b) are lost"
+        case .slowLink(let a, let b, let rate, let span): "the link between \(a) and \(b) has \(rate / 125) kbit/s for \(seconds(span))"
         case .leave(let node): "\(name(node)) leaves"
         case .atLeader(let place, _, _, _): "a fault hits the leader of \(filesystems[place].name)"
         case .upgrade(let node, let oldest, let newest, let isPoisoned):

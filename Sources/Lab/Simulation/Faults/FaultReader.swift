@@ -26,6 +26,7 @@ struct FaultReader {
         ("replace_disk", []), ("close_ports", ["for_s"]),
         ("step_clock", ["for_s", "by_s"]), ("drift_clock", ["for_s", "ppm"]), ("shift", ["for_s", "by_ms"]),
         ("lossy", ["for_s", "percent"]), ("leave", []), ("upgrade", ["for_s", "wire", "poisoned"]), ("join", []),
+        ("slow_link", ["for_s", "kbit_per_s"]),
     ]
     static let always = ["at_s", "every_s", "times"]
     /// They may happen to `leader:NAME`.
@@ -200,6 +201,11 @@ struct FaultReader {
             let (a, b) = try regions(value)
             let loss = Int(try table.required("percent").number(from: 0, to: 100) * 100)
             try add(.lossy(a, b, loss: min(9_999, loss)), .lossy(a, b, loss: 0))
+        case "slow_link":
+            let (a, b) = try regions(value)
+            let rate = Int64(try table.required("kbit_per_s").integer(in: 1...100_000_000)) * 125
+            let length = table["for_s"] == nil ? (duration - at).inNanoseconds : try ownSpan()
+            try add(.slowLink(a, b, bytesPerSecond: rate, nanoseconds: length), nil)
         case "join": for node in try places(value, of: word, at: at) { try add(.restart(node), nil) }
         case "upgrade":
             let own = Program.current.versions

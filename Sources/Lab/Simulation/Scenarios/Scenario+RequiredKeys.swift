@@ -4,7 +4,7 @@ extension MissingKeys {
     /// The options without which a fault is incomplete.
     private static let faultOptions: [(fault: String, key: String)] = [
         ("pause", "for_s"), ("starve", "for_s"), ("stall_disk", "for_s"), ("slow_disk", "factor"), ("step_clock", "by_s"),
-        ("drift_clock", "ppm"), ("shift", "by_ms"), ("lossy", "percent"), ("upgrade", "wire"),
+        ("drift_clock", "ppm"), ("shift", "by_ms"), ("lossy", "percent"), ("upgrade", "wire"), ("slow_link", "kbit_per_s"),
     ]
 
     /// The required keys that a scenario's file lacks.

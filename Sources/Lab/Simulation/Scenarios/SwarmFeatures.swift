@@ -23,6 +23,7 @@ struct SwarmFeatures {
         drawUndo(&scenario)
         drawUpgrade(&scenario)
         drawLastingFaults(&scenario)
+        drawSlowLinks(&scenario)
 
         scenario.faults.sort { $0.at < $1.at }
     }
@@ -130,9 +131,7 @@ struct SwarmFeatures {
         var chance = generator(SeededGenerator.mix(0x72_656C_6179))
         let regions = scenario.founderRegions
         let (a, b) = (chance.below(regions.count), chance.below(regions.count))
-        // Disks that are lost one after another need their replicas to move in between, which a cut can prevent.
-        let needsMoves = !scenario.hasOperator && scenario.faults.count { $0.fault.lostDisk != nil } > 1
-        if chance.below(3) == 0, a != b, !needsMoves {
+        if chance.below(3) == 0, a != b, !scenario.needsPromptMoves {
             let sides = [a, b].map { node in regions[a] == regions[b] ? [node] : regions.indices.filter { regions[$0] == regions[node] } }
             let at = scenario.anyTime(&chance) / 4
             scenario.add(.cut(from: sides[0], to: sides[1]), at: at)
@@ -140,6 +139,18 @@ struct SwarmFeatures {
         }
         guard chance.below(8) == 0 else { return }
         scenario.add(.stallDisk(a, nanoseconds: Int64(5 + chance.below(10)) * 1_000_000_000), at: scenario.anyTime(&chance) / 2)
+    }
+
+    /// One link is very slow for a while, or all links between regions are slow throughout the load.
+    private func drawSlowLinks(_ scenario: inout Scenario) {
+        var chance = generator(0x736C_6F77)
+        guard chance.below(6) == 0, !scenario.needsPromptMoves else { return }
+        let regions = scenario.founderRegions
+        guard chance.below(2) == 0 else { return scenario.slowAllLinks(bytesPerSecond: [625_000, 1_250_000, 5_000_000][chance.below(3)]) }
+        let (a, b, at) = (regions[chance.below(regions.count)], regions[chance.below(regions.count)], scenario.anyTime(&chance))
+        let span = min(Duration.seconds(2 + chance.below(10)), scenario.duration - at)
+        let rate: Int64 = [8_000, 64_000, 500_000][chance.below(3)]
+        scenario.add(.slowLink(a, b, bytesPerSecond: rate, nanoseconds: span.inNanoseconds), at: at)
     }
 
     /// The cluster begins at the level of a release, and its machines are upgraded under load.
@@ -156,6 +167,19 @@ extension Scenario {
     /// By machine. The founders have the lowest numbers.
     fileprivate var founderRegions: [RegionID] {
         options.machines.flatMap { Array(repeating: $0.region, count: $0.count) }.dropLast(options.late.count)
+    }
+
+    /// Disks that are lost one after another need their replicas to move in between, which other faults can prevent.
+    var needsPromptMoves: Bool { !hasOperator && faults.count(where: { $0.fault.lostDisk != nil }) > 1 }
+
+    /// Slows every link between two regions for the whole load.
+    mutating func slowAllLinks(bytesPerSecond rate: Int64) {
+        var seen: [RegionID] = []
+        let span = duration.inNanoseconds
+        for region in options.machines.map(\.region) where !seen.contains(region) {
+            for other in seen { add(.slowLink(region, other, bytesPerSecond: rate, nanoseconds: span), at: .zero) }
+            seen.append(region)
+        }
     }
 
     fileprivate var losesDisks: Bool { faults.contains { $0.fault.lostDisk != nil } }

@@ -20,8 +20,7 @@ struct SwarmLimits {
 
     /// Half of the worlds keep the defaults. So do those whose replicas must move between two losses of disks.
     mutating func draw(_ scenario: inout Scenario) {
-        let losses = scenario.faults.count { $0.fault.lostDisk != nil }
-        guard chance.below(2) == 0, scenario.hasOperator || losses <= 1 else { return }
+        guard chance.below(2) == 0, !scenario.needsPromptMoves else { return }
         drawLimits(&scenario, hasTinyWindow: chance.below(3) == 0)
     }
 

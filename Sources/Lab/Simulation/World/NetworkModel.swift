@@ -42,6 +42,8 @@ struct Path {
     var loss = 0
     /// Until when the link is taken, were all that was put on it sent one after the other.
     var takenUntil: Int64 = 0
+    /// A lower capacity, and when it ends. Bytes that are still queued then leave at the full rate.
+    var throttle: (bytesPerSecond: Int64, until: Int64)?
 
     var roundTrip: Int64 { max(1, 2 * (delay + shift)) }
     /// Until a connection is made, or refused for what the other says of itself: TCP and TLS 1.3 take two round trips.
@@ -69,7 +71,15 @@ struct Path {
 
     /// Takes the link for some bytes; when the last of them has left.
     mutating func take(_ bytes: Int64, from start: Int64, now: Int64) -> Int64 {
-        takenUntil = max(takenUntil, now) + bytes * 1_000_000_000 / bytesPerSecond
+        var left = bytes
+        takenUntil = max(takenUntil, now)
+        if let throttle, takenUntil < throttle.until {
+            let rate = min(throttle.bytesPerSecond, bytesPerSecond)
+            let fitting = Int64(clamping: Int128(throttle.until - takenUntil) * Int128(rate) / 1_000_000_000)
+            takenUntil = fitting < left ? throttle.until : takenUntil + left * 1_000_000_000 / rate
+            left -= min(left, fitting)
+        }
+        takenUntil += left * 1_000_000_000 / bytesPerSecond
         return max(start, takenUntil)
     }
 }
