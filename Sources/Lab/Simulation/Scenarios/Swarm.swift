@@ -5,10 +5,14 @@ package import Workloads
 /// many features are off, so that those that are on get their chance.
 extension Scenario {
     /// One world in four runs the storage's own code. `storage` says so for all of them, or for none.
-    /// One in twenty checks liveness during a fault (`PartialFaultWorld`).
+    /// One in twenty checks liveness during a fault (`PartialFaultWorld`). In one in ten, replicas leave and return (`MoveWorld`).
     package static func swarm(_ map: RegionMap, seed: UInt64, storage: WorldOptions.StorageKind? = nil) -> Scenario {
         if seed % 20 == 13, var scenario = PartialFaultWorld.draw(map, seed: seed) {
             if storage == .real { scenario.options.storage = .real }
+            return scenario
+        }
+        if seed % 20 == 12 || seed % 20 == 19, var scenario = MoveWorld.draw(map, seed: seed) {
+            if storage.map({ $0 == .real }) ?? (seed / 20 % 4 == 3) { scenario.options.storage = .real }
             return scenario
         }
         var swarm = SwarmDraw(map, seed: seed)

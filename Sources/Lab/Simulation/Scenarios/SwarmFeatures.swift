@@ -191,7 +191,7 @@ extension Scenario {
 
     fileprivate mutating func add(_ fault: Fault, at time: Duration) { faults.append(TimedFault(at: time, fault: fault)) }
 
-    fileprivate mutating func hireOperator() {
+    mutating func hireOperator() {
         hasOperator = true
         (options.upkeepInterval, options.garbageGrace) = (min(options.upkeepInterval, .seconds(3)), min(options.garbageGrace, .seconds(12)))
     }
