@@ -226,6 +226,7 @@ extension World {
             hosts[node].disk.stalledUntil = 0
             hosts[node].disk.slowness = 1
             hosts[node].disk.isFull = false
+            hosts[node].space?.enlarge()
             hosts[node].disk.storage?.heal()
             if !hosts[node].isReplaced { restart(node) }
             if hosts[node].isReplaced {

@@ -8,7 +8,7 @@ extension Scenario {
         if let node = table["filesystems"] ?? table["clients"] ?? table["nfs_clients"] ?? table["mounts"] {
             throw node.error("a gossip-only scenario has no file systems", hint: "remove filesystems and clients")
         }
-        for key in ["late", "idle_volumes", "disk", "storage", "clocks", "nodes_settings", "stays_broken"] {
+        for key in ["late", "idle_volumes", "disk", "disk_sizes", "storage", "clocks", "nodes_settings", "stays_broken"] {
             if let node = table[key] { throw node.error("not allowed in a gossip-only scenario", hint: "remove \(key)") }
         }
         func refuse(_ key: String, _ known: [String]) throws(SettingsError) {

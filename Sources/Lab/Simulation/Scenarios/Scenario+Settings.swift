@@ -36,7 +36,8 @@ extension Scenario {
     package static let schema = 1
     static let keys = [
         "schema", "name", "title", "swarm", "map", "nodes", "late", "gossip_only", "filesystems", "idle_volumes", "clients", "nfs_clients",
-        "mounts", "network", "disk", "storage", "clocks", "nodes_settings", "calm_s", "duration_s", "faults", "stays_broken", "expect",
+        "mounts", "network", "disk", "disk_sizes", "storage", "clocks", "nodes_settings", "calm_s", "duration_s", "faults", "stays_broken",
+        "expect",
     ]
     package static let nodesMax = 64
     package static let gossipNodesMax = 4_000
@@ -104,6 +105,11 @@ extension Scenario {
             }
         }
         var reader = FaultReader(options, duration: duration, filesystems: filesystems, gossipOnly: gossipOnly)
+        for entry in try table["disk_sizes"]?.list(limit: Self.nodesMax) ?? [] {
+            let disk = try entry.table(["at", "size"])
+            let size = try disk.required("size").bytes(in: 4_096...(1 << 40))
+            for node in try reader.places(try disk.required("at"), of: "disk_sizes", at: nil) { self.options.diskSizes[node] = size }
+        }
         if let node = table["faults"] { faults = try reader.read(node) }
         if let node = table["stays_broken"] { minority = try reader.minority(node, faults) }
         try checkClones(table)

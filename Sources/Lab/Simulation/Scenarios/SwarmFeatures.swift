@@ -24,6 +24,7 @@ struct SwarmFeatures {
         drawUpgrade(&scenario)
         drawLastingFaults(&scenario)
         drawSlowLinks(&scenario)
+        drawDiskSizes(&scenario)
 
         scenario.faults.sort { $0.at < $1.at }
     }
@@ -153,6 +154,14 @@ struct SwarmFeatures {
         scenario.add(.slowLink(a, b, bytesPerSecond: rate, nanoseconds: span.inNanoseconds), at: at)
     }
 
+    /// Every disk has a size, and some are small. A node with a low disk rightly empties the trash, so such worlds delete nothing.
+    private func drawDiskSizes(_ scenario: inout Scenario) {
+        var chance = generator(0x7369_7A65)
+        guard chance.below(8) == 0, !scenario.needsPromptMoves, !scenario.usesTrash else { return }
+        let sizes: [UInt64] = [256 << 10, 2 << 20, 1 << 30, 1 << 30]
+        for node in 0..<scenario.options.nodeCount { scenario.options.diskSizes[node] = sizes[chance.below(sizes.count)] }
+    }
+
     /// The cluster begins at the level of a release, and its machines are upgraded under load.
     private func drawUpgrade(_ scenario: inout Scenario) {
         var chance = generator(0x6C_6576_656C)
@@ -182,6 +191,7 @@ extension Scenario {
         }
     }
 
+    fileprivate var usesTrash: Bool { faults.contains { if case .delete = $0.fault { true } else { false } } }
     fileprivate var losesDisks: Bool { faults.contains { $0.fault.lostDisk != nil } }
     fileprivate func losesDisk(_ node: Int) -> Bool { faults.contains { $0.fault.lostDisk == node } }
 

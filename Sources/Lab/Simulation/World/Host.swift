@@ -26,6 +26,8 @@ final class Host {
     var program = Program.current
     var level = FeatureLevel.newest
     var disk = Disk()
+    /// Nil for a disk without a size.
+    var space: DiskSpace?
     var ledger = ReplicaLedger()
     var stallDetector = StallDetector()
 
@@ -105,6 +107,7 @@ final class Host {
     /// All that a process has in memory.
     func forget() {
         stallDetector = StallDetector()
+        space?.requestReport()
         timers = TimerTable()
         touched = [:]
         buffers = [:]

@@ -49,6 +49,7 @@ extension World {
 
     private mutating func storeCached(_ ids: [ChunkID], _ node: Int) {
         guard !ids.isEmpty, !hosts[node].disk.isFull else { return }
+        guard hasSpace(for: ids.reduce(UInt64(0), { $0 + (contents[$1]?.length ?? 0) }), on: node) else { return }
         if let storage = storage(node) {
             let work = WorldWork.chunks(ids.compactMap { id in contents[id].map { (id: id, bytes: $0.encoded) } }, areCopies: true)
             storage.begin(work)

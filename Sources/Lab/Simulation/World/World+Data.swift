@@ -25,6 +25,10 @@ extension World {
         }
         let (stored, chunks) = assemble(writes, inPlace, limit)
         let bytes = chunks.reduce(0) { $0 + Int64($1.1.length) }
+        guard hasSpace(for: UInt64(bytes), on: node) else {
+            statistics.coverage.faults.insert(.fullDisk)
+            return complete(.stageFailed(token, Self.refusal("its disk is full")), node, after: 1_000_000)
+        }
         if !chunks.isEmpty { storage(node)?.begin(work(chunks)) }
         if mutant == .chunkAckBeforeSync {
             complete(.stageStored(token, stored), node, after: 10_000)
@@ -251,7 +255,10 @@ extension World {
         }
         var missing = missing
         var stored = chunks
-        if let storage = storage(to) {
+        if !hasSpace(for: stored.reduce(UInt64(0), { $0 + UInt64($1.length) }), on: to) {
+            missing += chunks.map(\.id)
+            stored = []
+        } else if let storage = storage(to) {
             if !chunks.isEmpty {
                 storage.begin(work(chunks))
                 // As in the live node readers do not wait for the disk; who counts on a copy asks the store.

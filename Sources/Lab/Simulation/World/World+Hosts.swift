@@ -31,6 +31,7 @@ extension World {
             let zone = hosts.count { $0.place == place.place } % Path.zones
             let host = Host(index: index, region: place.region, place: place.place, zone: zone, state: state, clock: clock)
             host.level = level
+            host.space = options.diskSizes[index].map { DiskSpace(capacity: $0) }
             host.disk.storage = makeStorage(index, seed)
             hosts.append(host)
         }

@@ -293,6 +293,7 @@ struct World {
         if case .housekeeping = key {
             tellCivil(node)
             probeDisk(node)
+            reportSpaceIfDue(on: node)
         }
         handle(.timer(key, generation: generation), on: node)
     }

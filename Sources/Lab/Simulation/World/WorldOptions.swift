@@ -43,6 +43,8 @@ package struct WorldOptions: Sendable {
     package var encodes = false
     /// Entries after which a node saves a snapshot.
     package var snapshotEntries: UInt64 = 8_192
+    /// The capacity for chunks, by machine, until the faults are cleared. Other disks have no size.
+    var diskSizes: [Int: UInt64] = [:]  // looked up only
     var limits = SizeLimits()
 
     /// Pause between a node's rounds of looking after its chunks, and for how long nobody must have touched
