@@ -70,6 +70,8 @@ struct FilesystemInWorld {
     var isGone = false
     /// Set once it has been deleted by mistake.
     var undeleteAt: Int64?
+    /// The earliest true time at which its stay in the trash can end.
+    var expiresAt: Int64?
     /// The files of each snapshot that a client has seen, by its version; looked up only.
     var snapshotFiles: [UInt64: [Int: UInt64]] = [:]
 }

@@ -25,6 +25,7 @@ struct SwarmFeatures {
         drawLastingFaults(&scenario)
         drawSlowLinks(&scenario)
         drawDiskSizes(&scenario)
+        drawWrongClock(&scenario)
 
         scenario.faults.sort { $0.at < $1.at }
     }
@@ -160,6 +161,15 @@ struct SwarmFeatures {
         guard chance.below(8) == 0, !scenario.needsPromptMoves, !scenario.usesTrash else { return }
         let sizes: [UInt64] = [256 << 10, 2 << 20, 1 << 30, 1 << 30]
         for node in 0..<scenario.options.nodeCount { scenario.options.diskSizes[node] = sizes[chance.below(sizes.count)] }
+    }
+
+    /// One machine's wall clock is wrong by hours or days, most often in worlds that use the trash.
+    private func drawWrongClock(_ scenario: inout Scenario) {
+        var chance = generator(0x636C_6F63_6B)
+        guard chance.below(scenario.usesTrash ? 2 : 12) == 0, scenario.options.firstLevel == .newest else { return }
+        let hours: Int64 = [-72, -6, 6, 48, 72][chance.below(5)]
+        let fault = Fault.stepClock(chance.below(scenario.founderRegions.count), nanoseconds: hours * 3_600_000_000_000)
+        scenario.add(fault, at: chance.below(2) == 0 ? .zero : scenario.anyTime(&chance))
     }
 
     /// The cluster begins at the level of a release, and its machines are upgraded under load.
