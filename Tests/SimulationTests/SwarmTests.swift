@@ -156,8 +156,10 @@ import Testing
         var table = CoverageTable()
         for seed in 1...2_000 as ClosedRange<UInt64> where !table.missingPairs.isEmpty {
             let scenario = Scenario.swarm(Self.map, seed: seed)
-            let planned = Set(scenario.faults.compactMap { Self.kind(of: $0.fault) })
-            let wanted = planned.filter { fault in Coverage.Feature.allCases.contains { table[$0, fault] == 0 } }
+            var planned = Set(scenario.faults.compactMap { Self.kind(of: $0.fault) })
+            if scenario.options.replicaGrace < .seconds(300) { planned.insert(.move) }
+            let features = Coverage.Feature.allCases.filter { Self.mayUse($0, scenario) }
+            let wanted = planned.filter { fault in features.contains { $0.faults.contains(fault) && table[$0, fault] == 0 } }
             guard planned.count >= 3, !wanted.isEmpty else { continue }
             let result = Simulation.run(scenario, seed: seed, storage: NodeStorage.maker())
             #expect(result.violations.isEmpty, "atoll simulate swarm --seed \(seed): \(result.violations.map(\.description))")
@@ -166,12 +168,20 @@ import Testing
         #expect(table.missingPairs == [])
     }
 
+    private static func mayUse(_ feature: Coverage.Feature, _ scenario: Scenario) -> Bool {
+        switch feature {
+        case .mounts: !scenario.mounts.isEmpty
+        default: true
+        }
+    }
+
     private static func kind(of fault: Fault) -> Coverage.FaultKind? {
         switch fault {
         case .replaceDisk, .rot: .lostDisk
         case .decay: .decay
         case .fillDisk: .fullDisk
         case .cut: .partition
+        case .setRegions, .drain: .move
         default: nil
         }
     }

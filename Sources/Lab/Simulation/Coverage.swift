@@ -8,6 +8,10 @@ package struct Coverage: Hashable, Sendable {
         case tags, pruning, clones, drains, snapshots, undelete
         case recovery = "node recover"
         case upgrade = "level upgrades"
+        case mounts
+
+        /// Some clients run only in a `MoveWorld`, because their checkers allow for neither lost changes nor refused writes.
+        package var faults: [FaultKind] { [.mounts].contains(self) ? [.decay, .partition, .move] : FaultKind.allCases }
     }
 
     package enum FaultKind: String, CaseIterable, Sendable {
@@ -15,6 +19,8 @@ package struct Coverage: Hashable, Sendable {
         case decay
         case fullDisk = "full disk"
         case partition
+        /// A replica was deleted because it had moved.
+        case move
     }
 
     package var features: Set<Feature> = []
@@ -39,7 +45,7 @@ package struct CoverageTable: Sendable {
 
     package var missingPairs: [String] {
         Coverage.Feature.allCases.flatMap { feature in
-            Coverage.FaultKind.allCases.filter { self[feature, $0] == 0 }.map { "\(feature.rawValue) with \($0.rawValue)" }
+            feature.faults.filter { self[feature, $0] == 0 }.map { "\(feature.rawValue) with \($0.rawValue)" }
         }
     }
 }

@@ -102,7 +102,10 @@ struct MoveWorld {
     // MARK: Clients
 
     private mutating func addClients() {
-        scenario.clients = [lightLoad()]
+        switch chance.below(6) {
+        case 0: scenario.mounts = [NFSClientPlan(filesystem: 0, regions: regions, count: 1)]
+        default: scenario.clients = [lightLoad()]
+        }
     }
 
     private func lightLoad() -> ClientPlan {

@@ -42,6 +42,7 @@ extension World {
             record.isStored, !record.plan.contains(id)
         else { return }
         statistics.checks.count(.durability)
+        statistics.coverage.faults.insert(.move)
         func isHeld(by voters: [NodeID]) -> Bool {
             let holders = voters.map { hosts[Self.index(of: $0)] }.filter { $0.isReplaced || $0.ledger.holds(mark, of: group) }
             return holders.count > voters.count / 2

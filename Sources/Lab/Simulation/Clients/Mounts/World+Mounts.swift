@@ -1,3 +1,4 @@
+import Catalog
 import FileAPI
 import NodeCore
 import Primitives
@@ -18,6 +19,7 @@ extension World {
     private static var requestLimit: Int64 { 4_000_000_000 }
 
     mutating func addMounts(_ plan: NFSClientPlan) {
+        statistics.coverage.features.insert(.mounts)
         let isVolume = filesystems[plan.filesystem].kind == .volume
         for region in plan.regions {
             let nodes = hosts.indices.filter { hosts[$0].region == region }
@@ -59,9 +61,7 @@ extension World {
         guard mounts[index].node == node, mounts[index].request == request else { return }
         // Replies are also lost at random, so that failovers meet every step of the protocol.
         if !isFrozen, chance.below(40) == 0 { return failOver(index) }
-        if case .failed(let failure) = reply, [.unavailable, .timedOut, .overloaded, .badHandle].contains(failure.code) {
-            return failOver(index)
-        }
+        if case .failed(let failure) = reply, requiresFailover(failure, mounts[index]) { return failOver(index) }
         mounts[index].request = nil
         statistics.checks.count(.content)
         if let problem = mounts[index].client.receive(reply, data ?? Content(), from: hosts[node].id) {
@@ -71,9 +71,20 @@ extension World {
         wakeMount(index, after: mounts[index].client.isIdle ? Int64(chance.below(500)) * 1_000_000 : 100_000)
     }
 
-    /// Continues at any node of the region, which may be the same one.
+    /// Besides transient errors, a volume with regions refuses a region that some request has excluded.
+    private func requiresFailover(_ failure: FileFailure, _ mount: SimulatedMount) -> Bool {
+        if [.unavailable, .timedOut, .overloaded, .badHandle].contains(failure.code) { return true }
+        guard failure.code == .notPermitted, let residency, residency.place == mount.filesystem else { return false }
+        return !residency.scopes.allSatisfy { $0.admits(hosts[mount.node].region) }
+    }
+
+    /// Continues at any node of the region, which may be the same one. If the volume has left the region, the mount follows it.
     private mutating func failOver(_ index: Int) {
-        let nodes = hosts.indices.filter { hosts[$0].region == hosts[mounts[index].node].region }
+        var region = hosts[mounts[index].node].region
+        if residency?.place == mounts[index].filesystem, let scope = residentRecord?.policy.scope, !scope.admits(region) {
+            region = scope.stored.first ?? region
+        }
+        let nodes = hosts.indices.filter { hosts[$0].region == region }
         (mounts[index].node, mounts[index].request) = (nodes[chance.below(nodes.count)], nil)
         mounts[index].client.failOver()
         wakeMount(index, after: 100_000_000)
