@@ -171,6 +171,7 @@ import Testing
     private static func mayUse(_ feature: Coverage.Feature, _ scenario: Scenario) -> Bool {
         switch feature {
         case .mounts: !scenario.mounts.isEmpty
+        case .nfsClients: !scenario.nfsClients.isEmpty
         default: true
         }
     }

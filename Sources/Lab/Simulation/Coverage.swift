@@ -9,9 +9,10 @@ package struct Coverage: Hashable, Sendable {
         case recovery = "node recover"
         case upgrade = "level upgrades"
         case mounts
+        case nfsClients = "NFS clients"
 
         /// Some clients run only in a `MoveWorld`, because their checkers allow for neither lost changes nor refused writes.
-        package var faults: [FaultKind] { [.mounts].contains(self) ? [.decay, .partition, .move] : FaultKind.allCases }
+        package var faults: [FaultKind] { [.mounts, .nfsClients].contains(self) ? [.decay, .partition, .move] : FaultKind.allCases }
     }
 
     package enum FaultKind: String, CaseIterable, Sendable {

@@ -30,6 +30,7 @@ extension World {
     private static var nfsPatience: Int64 { 30_000_000_000 }
 
     mutating func addNFSClients(_ plans: [NFSClientPlan]) {
+        statistics.coverage.features.insert(.nfsClients)
         for plan in plans {
             for region in plan.regions {
                 let nodes = hosts.indices.filter { hosts[$0].region == region }

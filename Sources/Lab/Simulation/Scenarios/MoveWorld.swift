@@ -102,8 +102,10 @@ struct MoveWorld {
     // MARK: Clients
 
     private mutating func addClients() {
+        let isVolume = scenario.filesystems[0].kind == .volume
         switch chance.below(6) {
         case 0: scenario.mounts = [NFSClientPlan(filesystem: 0, regions: regions, count: 1)]
+        case 1 where !isVolume, 2 where !isVolume: scenario.nfsClients = [NFSClientPlan(filesystem: 0, regions: regions, count: 1)]
         default: scenario.clients = [lightLoad()]
         }
     }
