@@ -170,7 +170,7 @@ import Testing
 
     private static func mayUse(_ feature: Coverage.Feature, _ scenario: Scenario) -> Bool {
         switch feature {
-        case .mounts: !scenario.mounts.isEmpty
+        case .mounts, .exclusiveWriters: !scenario.mounts.isEmpty
         case .nfsClients: !scenario.nfsClients.isEmpty
         default: true
         }

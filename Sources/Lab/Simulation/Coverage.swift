@@ -9,10 +9,15 @@ package struct Coverage: Hashable, Sendable {
         case recovery = "node recover"
         case upgrade = "level upgrades"
         case mounts
+        case exclusiveWriters = "exclusive writers"
         case nfsClients = "NFS clients"
 
         /// Some clients run only in a `MoveWorld`, because their checkers allow for neither lost changes nor refused writes.
-        package var faults: [FaultKind] { [.mounts, .nfsClients].contains(self) ? [.decay, .partition, .move] : FaultKind.allCases }
+        package var faults: [FaultKind] {
+            // Exclusive writers create only directories, so no chunk can decay.
+            if self == .exclusiveWriters { return [.partition, .move] }
+            return self == .mounts || self == .nfsClients ? [.decay, .partition, .move] : FaultKind.allCases
+        }
     }
 
     package enum FaultKind: String, CaseIterable, Sendable {

@@ -60,6 +60,7 @@ extension World {
             guard filesystems[place].kind == .volume else { continue }
             finishVolume(place, files)
             checkTags(files, place)
+            checkExclusiveWriters(of: place, files.namespace.history)
         }
         if residency != nil { statistics.coverage.features.insert(.regions) }
         if residency?.requestTimes.isEmpty == false, residentRecord?.policy.scope.target != residency?.firstScope {

@@ -13,6 +13,8 @@ package struct NFSClientPlan: Hashable, Sendable {
     package var count: Int
     /// Their programs keep a lock once they have one, and do nothing else then.
     package var keepsLocks: Bool
+    /// Mounts of a volume that take it over from each other (`ExclusiveClient`).
+    package var isExclusive = false
 
     package init(filesystem: Int, regions: [RegionID], count: Int, keepsLocks: Bool = false) {
         self.filesystem = filesystem

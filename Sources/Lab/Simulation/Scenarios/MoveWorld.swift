@@ -106,6 +106,9 @@ struct MoveWorld {
         switch chance.below(6) {
         case 0: scenario.mounts = [NFSClientPlan(filesystem: 0, regions: regions, count: 1)]
         case 1 where !isVolume, 2 where !isVolume: scenario.nfsClients = [NFSClientPlan(filesystem: 0, regions: regions, count: 1)]
+        case 1:
+            scenario.mounts = [NFSClientPlan(filesystem: 0, regions: regions, count: 1)]
+            scenario.mounts[0].isExclusive = true
         default: scenario.clients = [lightLoad()]
         }
     }

@@ -7,7 +7,7 @@ import Primitives
 /// The client changes files in a directory of its own, one action at a time, and compares what it reads with what was acknowledged.
 /// After a transient error it opens a session on another node. On a volume it then restores its checkpoint, replays its journal and
 /// settles its last commit. On a network file system it fences the old session, and asks for the receipt of its last change.
-struct FailoverClient {
+struct FailoverClient: MountClient {
     enum Request {
         case open(SessionOptions)
         case perform(SessionID, FileOperation, Content?)

@@ -1,11 +1,12 @@
 import Catalog
 import FileAPI
+import Namespace
 import NodeCore
 import Primitives
 
-/// A `FailoverClient` and its connection to a node.
+/// A `MountClient` and its connection to a node.
 struct SimulatedMount {
-    var client: FailoverClient
+    var client: any MountClient
     let filesystem: Int
     var node: Int
     var request: RequestID?
@@ -19,16 +20,31 @@ extension World {
     private static var requestLimit: Int64 { 4_000_000_000 }
 
     mutating func addMounts(_ plan: NFSClientPlan) {
-        statistics.coverage.features.insert(.mounts)
+        statistics.coverage.features.insert(plan.isExclusive ? .exclusiveWriters : .mounts)
         let isVolume = filesystems[plan.filesystem].kind == .volume
         for region in plan.regions {
             let nodes = hosts.indices.filter { hosts[$0].region == region }
             for number in 0..<plan.count {
-                let client = FailoverClient(
-                    directory: "/mount\(mounts.count)", isVolume: isVolume, willVanish: isVolume && number % 2 == 1, random: chance.split())
+                let (name, random) = ("mount\(mounts.count)", chance.split())
+                let client: any MountClient
+                if plan.isExclusive {
+                    client = ExclusiveClient(name: name, random: random)
+                } else {
+                    client = FailoverClient(
+                        directory: "/\(name)", isVolume: isVolume, willVanish: isVolume && number % 2 == 1, random: random)
+                }
                 mounts.append(SimulatedMount(client: client, filesystem: plan.filesystem, node: nodes[number % nodes.count]))
                 wakeMount(mounts.count - 1, after: Int64(chance.below(50)) * 1_000_000)
             }
+        }
+    }
+
+    mutating func checkExclusiveWriters(of place: Int, _ history: VersionHistory) {
+        let writers = mounts.filter { $0.filesystem == place }.compactMap { $0.client as? ExclusiveClient }
+        guard !writers.isEmpty else { return }
+        statistics.checks.count(.volume, UInt64(writers.count))
+        if let problem = ExclusiveClient.problem(among: writers, history: history) {
+            violate(.volume, "\(filesystems[place].name): \(problem)")
         }
     }
 
