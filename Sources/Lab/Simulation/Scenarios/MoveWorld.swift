@@ -109,6 +109,11 @@ struct MoveWorld {
         case 1:
             scenario.mounts = [NFSClientPlan(filesystem: 0, regions: regions, count: 1)]
             scenario.mounts[0].isExclusive = true
+        // A clone of a volume with regions would take its chunks outside them.
+        case 3 where !isVolume, 4 where !isVolume:
+            var cloning = lightLoad()
+            (cloning.regions, cloning.clones, cloning.thinkMilliseconds) = ([regions[0]], 3, 4_000...9_000)
+            scenario.clients = [lightLoad(), cloning]
         default: scenario.clients = [lightLoad()]
         }
     }
