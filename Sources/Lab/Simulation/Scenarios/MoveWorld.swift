@@ -114,6 +114,14 @@ struct MoveWorld {
             var cloning = lightLoad()
             (cloning.regions, cloning.clones, cloning.thinkMilliseconds) = ([regions[0]], 3, 4_000...9_000)
             scenario.clients = [lightLoad(), cloning]
+        case 2:
+            scenario.clients = [lightLoad()]
+            // The volume enters the trash just after each move begins.
+            for move in scenario.faults {
+                guard case .setRegions = move.fault else { continue }
+                let span = Int64(pick(500...6_000)) * 1_000_000
+                add(.delete(0, nanoseconds: span), at: Int(move.at.inNanoseconds / 1_000_000) + pick(300...2_000))
+            }
         default: scenario.clients = [lightLoad()]
         }
     }
