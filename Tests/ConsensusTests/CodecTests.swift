@@ -14,6 +14,12 @@ import Testing
         #expect(
             Hex.encode(HardState(term: 5, votedFor: NodeID(3), commit: 9).xdrBytes)
                 == "00000001" + "0000000000000005" + "00000001" + "0000000000000003" + "0000000000000009")
+        var extended = HardState(term: 5, commit: 9)
+        (extended.floor, extended.isTombstone, extended.divergedAt) = (ReplicaPosition.Mark(index: 7, term: 2), true, 6)
+        #expect(
+            Hex.encode(extended.xdrBytes) == "00000002" + "0000000000000005" + "00000000" + "0000000000000009" + "00000001"
+                + "0000000000000007" + "0000000000000002" + "00000001" + "00000001" + "0000000000000006")
+        #expect((try? HardState(xdr: extended.xdrBytes)) == extended)
         let configuration = RaftConfiguration(voters: [NodeID(2), NodeID(1)], outgoing: [NodeID(1)], learners: [NodeID(4)])
         let golden =
             "00000001" + "00000002" + "0000000000000001" + "0000000000000002" + "00000001" + "0000000000000001" + "00000001"

@@ -82,6 +82,22 @@ import Testing
         #expect(state.role == .preCandidate)
     }
 
+    @Test func aReturningReplicaVotesAsIfItStillHadItsLog() throws {
+        let old = (1...3).map { RaftEntry(index: $0, term: $0, kind: .command, payload: [1]) }
+        let deleted = RaftRestored(hardState: HardState(term: 4, votedFor: NodeID(2)), entries: old, initialConfiguration: .empty)
+        let tombstone = try HardState(xdr: try #require(deleted.tombstone).xdrBytes)
+        var state = member(tombstone)
+        #expect((state.term, state.votedFor) == (4, NodeID(2)))
+        #expect(!campaigns(&state))
+        #expect(!grants(state, last: (9, 2)))
+        #expect(grants(state, last: (3, 3)))
+        // A leader that knows little to be committed does not lower the floor, and neither does a restart.
+        let saved = try #require(hardStates(handleDurably(&state, append([1], term: 4, commit: 1), at: at(1))).last)
+        #expect(!saved.isTombstone && !grants(member(saved, terms: [1]), last: (2, 2)))
+        let later = hardStates(handleDurably(&state, append([2, 3], after: (1, 1), term: 4, commit: 3), at: at(1)))
+        #expect(later == [HardState(term: 4, votedFor: NodeID(2), commit: 3)])
+    }
+
     /// Thesis §3.6.1. The pre-vote asks the same, so nothing else would notice.
     @Test(arguments: [(2, 1, false), (9, 1, false), (1, 2, false), (2, 2, true), (3, 2, true), (1, 3, true)] as [(UInt64, UInt64, Bool)])
     func votesOnlyForLogsAtLeastAsComplete(index: UInt64, term: UInt64, granted: Bool) {

@@ -81,7 +81,7 @@ extension TestCluster {
             case .publish(.contentLost(_, _, let chunks, let files)): host.contentLost.append((chunks, files))
             case .publish(.groupHalted(let halt)): host.halts.append(halt)
             case .publish(.handedOver): host.hasHandedOver = true
-            case .removeGroup(let group): host.disk.remove(group)
+            case .removeGroup(let group, let state): host.disk.remove(group, leaving: state)
             case .peer, .publish: break
             case .compute(let job):
                 guard let result = job.run() else { continue }

@@ -33,7 +33,7 @@ struct TestDisk {
         groups[id] = group
     }
 
-    mutating func remove(_ id: GroupID) { groups[id] = nil }
+    mutating func remove(_ id: GroupID, leaving state: HardState?) { groups[id] = state.map { Group(hardState: $0) } }
 
     var restored: NodeState.Restored {
         var restored = NodeState.Restored(

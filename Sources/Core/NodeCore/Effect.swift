@@ -29,7 +29,8 @@ package enum Effect: Sendable {
     /// Streams the newest saved snapshot to a peer, piece by piece.
     indirect case sendSnapshot(GroupID, to: NodeID, SnapshotMetadata)
     /// The log and the snapshots of a group that is gone.
-    case removeGroup(GroupID)
+    /// `leaving` is the group's hard state afterwards, written atomically with the removal.
+    case removeGroup(GroupID, leaving: HardState?)
 
     /// `overwrites`: it begins within what the file has already. Such bytes are cut into fixed blocks,
     /// unless they go on where others have ended.

@@ -31,9 +31,9 @@ extension NodeStorage {
         put(.init(records: ReplicaStorage.records(writes), token: token, group: nil, bytes: bytes))
     }
 
-    package func forget(_ group: GroupID) {
+    package func forget(_ group: GroupID, leaving state: HardState?) {
         leaving.append(group)
-        put(.init(records: [LogRecord(group, .groupRemoved)], token: nil, group: group, bytes: 64))
+        put(.init(records: ReplicaStorage.records(removing: group, leaving: state), token: nil, group: group, bytes: 64))
     }
 
     private func put(_ write: LogWrites.Write) {

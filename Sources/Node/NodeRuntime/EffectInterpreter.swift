@@ -69,10 +69,10 @@ final class EffectInterpreter: Sendable {
         case .persist(let token, let writes): persist(token, writes)
         case .saveSnapshot(let group, let metadata, let machine): snapshots.save(group, metadata, machine)
         case .sendSnapshot(let group, let to, let metadata): snapshots.send(group, to: to, metadata)
-        case .removeGroup(let group):
+        case .removeGroup(let group, let state):
             // In order with Raft's writes: the group may come back, and what it writes then must not be lost.
             snapshots.end(group)
-            log.append([LogRecord(group, .groupRemoved)]) { [snapshots] in snapshots.delete(group) }
+            log.append(ReplicaStorage.records(removing: group, leaving: state)) { [snapshots] in snapshots.delete(group) }
         case .stageWrite(let stage, let offset, let buffer, let overwrites, let token):
             data.write(stage, offset: offset, buffer, overwrites: overwrites, token)
         case .stageBatch(let stage, let buffer, let files, let token): data.writeBatch(stage, buffer, files: files, token)

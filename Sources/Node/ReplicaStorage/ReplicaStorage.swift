@@ -20,6 +20,11 @@ package enum ReplicaStorage {
         return records
     }
 
+    /// The records of `Effect.removeGroup`. They must be appended together.
+    package static func records(removing group: GroupID, leaving state: HardState?) -> [LogRecord] {
+        [LogRecord(group, .groupRemoved)] + (state.map { [LogRecord(group, .hardState($0.xdrBytes))] } ?? [])
+    }
+
     /// What the log is told of a snapshot whose file is there.
     package static func records(_ group: GroupID, _ metadata: SnapshotMetadata) -> [LogRecord] {
         [

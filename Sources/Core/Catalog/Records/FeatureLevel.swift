@@ -88,11 +88,13 @@ package struct FeatureLevel: Hashable, Comparable, Sendable, CustomStringConvert
     package static let recordedDrains = FeatureLevel(19)
     /// A rebuild also skips the numbers of exclusive writers' claims.
     package static let claimGaps = FeatureLevel(19)
+    /// Version 2 of Raft's hard state, by which a deleted replica leaves a tombstone and a diverged one stays halted.
+    package static let tombstones = FeatureLevel(19)
 
     /// The level of a node that declares none: that of the first release.
     package static let baseline = FeatureLevel(4)
     /// The highest level that this program supports.
-    package static let newest = FeatureLevel(18)
+    package static let newest = FeatureLevel(19)
 
     package static func < (a: FeatureLevel, b: FeatureLevel) -> Bool { a.rawValue < b.rawValue }
     package var description: String { "\(rawValue)" }

@@ -6,6 +6,12 @@ package struct HardState: Hashable, Sendable, XDRCodable, CustomStringConvertibl
     package var term: UInt64
     package var votedFor: NodeID?
     package var commit: UInt64
+    /// Where the log of this node's earlier, deleted replica ended. Nil once the present replica has committed as much.
+    package var floor: ReplicaPosition.Mark?
+    /// The replica was deleted, and this is all that remains of it.
+    package var isTombstone = false
+    /// The index at which the replica was found to differ from its group.
+    package var divergedAt: UInt64?
 
     package init(term: UInt64 = 0, votedFor: NodeID? = nil, commit: UInt64 = 0) {
         self.term = term
@@ -13,22 +19,37 @@ package struct HardState: Hashable, Sendable, XDRCodable, CustomStringConvertibl
         self.commit = commit
     }
 
-    static let version: UInt32 = 1
-
+    /// Version 2 is written only for its own fields, so that older programs can read the log until the feature level allows those.
     package func encode(to writer: inout XDRWriter) {
-        writer.write(Self.version)
+        let isExtended = floor != nil || isTombstone || divergedAt != nil
+        writer.write(UInt32(isExtended ? 2 : 1))
         writer.write(term)
         writer.write(votedFor)
         writer.write(commit)
+        guard isExtended else { return }
+        writer.write(floor)
+        writer.write(isTombstone)
+        writer.write(divergedAt != nil)
+        if let divergedAt { writer.write(divergedAt) }
     }
 
     package init(from reader: inout XDRReader) throws(XDRError) {
         let version = try reader.uint32()
-        guard version == Self.version else { throw .badValue(what: "version of a hard state", value: UInt64(version)) }
+        guard version == 1 || version == 2 else { throw .badValue(what: "version of a hard state", value: UInt64(version)) }
         self.init(term: try reader.uint64(), votedFor: try reader.optional(), commit: try reader.uint64())
+        guard version == 2 else { return }
+        floor = try reader.optional()
+        isTombstone = try reader.bool()
+        if try reader.bool() { divergedAt = try reader.uint64() }
     }
 
-    package var description: String { "t\(term) vote \(votedFor.map(\.description) ?? "-") commit \(commit)" }
+    package var description: String {
+        var text = "t\(term) vote \(votedFor.map(\.description) ?? "-") commit \(commit)"
+        if let floor { text += " floor \(floor.index)/t\(floor.term)" }
+        if isTombstone { text += " tombstone" }
+        if let divergedAt { text += " diverged at \(divergedAt)" }
+        return text
+    }
 }
 
 /// Names a snapshot of the state machine: everything up to `index`, an entry of `term`, and the

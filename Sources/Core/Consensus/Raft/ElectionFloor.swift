@@ -3,12 +3,15 @@
 /// Raft assumes that a member never loses its log. A replica that moves away is deleted, however, and can return under the same node id.
 /// It then replays configurations in which it was a voter, so it could win or decide an election with only a part of the log.
 ///
-/// The floor never delays a valid election: a log below it lacks a committed entry.
+/// Neither bound leaves a group without a leader. A log below `announcedCommit` lacks a committed entry. A candidate that needs the vote
+/// of a returned replica has the entry that promoted it, which is later than `inherited`.
 struct ElectionFloor: Sendable {
     /// The commit index that the most recent leader has announced. It is not a maximum over leaders, because a rebuild shortens the log.
     var announcedCommit: UInt64 = 0
+    /// The end of the deleted replica's log, from its tombstone. Elections go as if that log still existed.
+    var inherited: ReplicaPosition.Mark?
 
-    func admits(_ last: ReplicaPosition.Mark) -> Bool { last.index >= announcedCommit }
+    func admits(_ last: ReplicaPosition.Mark) -> Bool { last.index >= announcedCommit && inherited.map { last >= $0 } != false }
 }
 
 extension RaftState {
@@ -26,6 +29,11 @@ extension RaftState {
     /// Every version reads a commit index beyond the log's end as "the whole log is committed". If that is true, the hard state therefore
     /// carries the announced index across a restart.
     var hardState: HardState {
-        HardState(term: term, votedFor: votedFor, commit: commitIndex == log.lastIndex ? max(commitIndex, floor.announcedCommit) : commitIndex)
+        let commit = commitIndex == log.lastIndex ? max(commitIndex, floor.announcedCommit) : commitIndex
+        var state = HardState(term: term, votedFor: votedFor, commit: commit)
+        if let inherited = floor.inherited, committedMark < inherited { state.floor = inherited }
+        return state
     }
+
+    var committedMark: ReplicaPosition.Mark { ReplicaPosition.Mark(index: commitIndex, term: log.term(at: commitIndex) ?? 0) }
 }

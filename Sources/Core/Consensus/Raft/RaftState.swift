@@ -123,7 +123,7 @@ package struct RaftState: Sendable {
         log = Self.log(from: restored)
         let base = restored.snapshot?.index ?? 0
         commitIndex = max(base, min(restored.hardState.commit, log.lastIndex))
-        floor.announcedCommit = restored.hardState.commit
+        floor = ElectionFloor(announcedCommit: restored.hardState.commit, inherited: restored.hardState.floor)
         handedIndex = base
         appliedIndex = base
         persistence = Persistence(durableIndex: log.lastIndex, nextToWrite: log.lastIndex + 1)

@@ -25,6 +25,11 @@ package struct ReplicaPosition: Hashable, Sendable {
         (self.term, self.configuration, self.mayCampaign, self.committed, self.tail) = (term, configuration, mayCampaign, committed, tail)
     }
 
+    /// The position of a deleted replica, which has a term but gives no vote.
+    package init(tombstone: HardState) {
+        self.init(term: tombstone.term, configuration: .empty, mayCampaign: false, committed: Mark(index: 0, term: 0), tail: [])
+    }
+
     package var last: Mark { tail.last ?? committed }
 
     /// Whether the replica may refuse its vote to a log that is longer than its own.
@@ -65,8 +70,9 @@ extension RaftState {
             if tail.last?.term == entry.term { tail.removeLast() }
             tail.append(ReplicaPosition.Mark(index: entry.index, term: entry.term))
         }
-        let committed = ReplicaPosition.Mark(index: commitIndex, term: log.term(at: commitIndex) ?? 0)
-        return ReplicaPosition(term: term, configuration: isBelowFloor ? .empty : configuration, mayCampaign: mayCampaign, committed: committed, tail: tail)
+        return ReplicaPosition(
+            term: term, configuration: isBelowFloor ? .empty : configuration, mayCampaign: mayCampaign, committed: committedMark, tail: tail
+        )
     }
 }
 

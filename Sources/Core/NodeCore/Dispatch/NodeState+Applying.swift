@@ -215,6 +215,7 @@ extension NodeState {
     /// Stops a replica until the node restarts. Its state stays at the entry before `halt.index`.
     private mutating func haltReplica(_ halt: GroupHalt) {
         let id = halt.group
+        if let tombstone = node.raft.tombstone(of: id) { _ = node.groups.update(id) { $0.tombstone = tombstone } }
         leaveRaft(id)
         let term = node.groups.with(id) { $0.term } ?? 0
         roleChanged(id, .follower, term, nil)

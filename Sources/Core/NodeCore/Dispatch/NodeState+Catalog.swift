@@ -18,14 +18,13 @@ extension NodeState {
     /// Removes the replicas of deleted file systems. A group that the catalog does not list was purged if its id has been allocated,
     /// because ids are never reused.
     private mutating func removeDeletedGroups(among ids: [GroupID], _ state: CatalogState) {
-        for id in ids where id != .catalog && node.groups.contains(id) {
+        for id in ids where id != .catalog && (node.groups.contains(id) || node.groupHost.tombstones.contains(id)) {
             if let isStored = state.with(id, { $0.isStored }) {
                 if isStored { continue }
             } else if id.rawValue >= state.nextGroup {
                 continue
             }
-            _ = node.groupHost.takeRestored(id)
-            removeGroup(id)
+            removeDestroyedGroup(id)
         }
     }
 
@@ -91,7 +90,7 @@ extension NodeState {
             for (_, record) in state.filesystems { follow(record) }
             // A group that the catalog does not know yet is kept: after a restart the tail of the catalog's log is applied only once a
             // leader is known. A group is removed only when the catalog shows that it is deleted.
-            removeDeletedGroups(among: node.groups.keys, state)
+            removeDeletedGroups(among: node.groups.keys + node.groupHost.tombstones.keys, state)
             endSessionsOfDeleted(state)
         } else if !touches.groups.isEmpty {
             let touched = Set(touches.groups).sorted()
@@ -116,9 +115,10 @@ extension NodeState {
         // A replica that was restored from disk and never started is removed too; nothing else would remove it.
         if planned || leaving {
             node.groupHost.endDeparture(record.group)
-        } else if running || node.groups.contains(record.group), !record.isStored || node.groupHost.depart(record.group) {
-            _ = node.groupHost.takeRestored(record.group)
-            removeGroup(record.group)
+        } else if !record.isStored {
+            removeDestroyedGroup(record.group)
+        } else if node.groups.contains(record.group), node.groupHost.depart(record.group) {
+            removeMovedGroup(record.group)
         }
         mover.followScope(record, &node)
         // Sessions would keep the chunks of a volume that has left this region.

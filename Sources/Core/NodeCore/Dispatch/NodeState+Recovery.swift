@@ -7,10 +7,14 @@ import Primitives
 extension NodeState {
     package var recoveryReport: RecoveryReport {
         let hosted = node.groups.keys.filter { node.withRecord(of: $0) { $0.isStored } != false }
-        return RecoveryReport(
-            node: node.settings.id,
-            replicas: hosted.map { RecoveryReport.Replica(group: $0, position: node.raft.position(of: $0), lastChange: lastChange(of: $0)) }
-        )
+        var replicas = hosted.map {
+            RecoveryReport.Replica(group: $0, position: node.raft.position(of: $0), lastChange: lastChange(of: $0))
+        }
+        // A rebuild must use a later term than any tombstone.
+        for (group, tombstone) in node.groupHost.tombstones {
+            replicas.append(RecoveryReport.Replica(group: group, position: ReplicaPosition(tombstone: tombstone), lastChange: nil))
+        }
+        return RecoveryReport(node: node.settings.id, replicas: replicas)
     }
 
     private func lastChange(of group: GroupID) -> WallTime? {

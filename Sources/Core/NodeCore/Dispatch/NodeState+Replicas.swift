@@ -15,6 +15,10 @@ extension NodeState {
 
     mutating func restore(_ restored: Restored) {
         for (id, raft, machine) in restored.groups {
+            guard !raft.isTombstone else {
+                node.groupHost.tombstones[id] = raft.hardState
+                continue
+            }
             node.groups[id] = HostedGroup(
                 id: id, filesystem: machine?.filesystem, machine: machine ?? GroupMachine(), applied: raft.snapshot?.index ?? 0,
                 configuration: raft.snapshot?.configuration ?? raft.initialConfiguration, snapshotIndex: raft.snapshot?.index ?? 0)
@@ -30,9 +34,7 @@ extension NodeState {
                 id: .catalog, filesystem: nil, machine: GroupMachine(), applied: 0, configuration: initialCatalogConfiguration(),
                 snapshotIndex: 0)
         }
-        let raft =
-            node.groupHost.takeRestored(.catalog)?.starting(from: initialCatalogConfiguration())
-            ?? RaftRestored(initialConfiguration: initialCatalogConfiguration())
+        let raft = node.groupHost.takeInitialState(.catalog, configuration: initialCatalogConfiguration())
         addToRaft(.catalog, raft)
         catalogApplied(whole: true)
     }
@@ -53,11 +55,10 @@ extension NodeState {
                 snapshotIndex: 0)
         }
         let isLate = record.planRevision > 1 && !node.groupHost.hasRestored(record.group)
-        let restored =
-            node.groupHost.takeRestored(record.group)?.starting(from: configuration) ?? RaftRestored(initialConfiguration: configuration)
+        let restored = node.groupHost.takeInitialState(record.group, configuration: configuration)
         _ = node.groups.update(record.group) {
             $0.filesystem = record.id
-            $0.lag.isReplaying = isLate
+            $0.lag.isReplaying = isLate || restored.hardState.floor != nil
             if restored.snapshot == nil { $0.restart(from: GroupMachine(files: record), members: configuration.members) }
         }
         addToRaft(record.group, restored)
@@ -78,7 +79,22 @@ extension NodeState {
         interpret(&out)
     }
 
-    mutating func removeGroup(_ id: GroupID) {
+    /// Deletes a replica whose file system lives on elsewhere.
+    mutating func removeMovedGroup(_ id: GroupID) {
+        let unstarted = node.groupHost.takeRestored(id)?.tombstone
+        let tombstone = node.raft.tombstone(of: id) ?? node.groups[id]?.tombstone ?? unstarted
+        let keepsTombstone = node.supports(.tombstones) && node.settings.raft.mutant != .returningReplicaForgets
+        removeGroup(id, leaving: keepsTombstone ? tombstone : nil)
+    }
+
+    /// Deletes the replica or the tombstone of a file system that has been destroyed.
+    mutating func removeDestroyedGroup(_ id: GroupID) {
+        _ = node.groupHost.takeRestored(id)
+        if node.groupHost.tombstones.remove(id) != nil { node.emit(.removeGroup(id, leaving: nil)) }
+        if node.groups.contains(id) { removeGroup(id, leaving: nil) }
+    }
+
+    mutating func removeGroup(_ id: GroupID, leaving tombstone: HardState?) {
         node.wakeWatchers(of: id)
         maintenance.replicaRemoved(id, node)
         discardMachine(of: id)
@@ -92,7 +108,8 @@ extension NodeState {
         rebalancer.endFill(id)
         surveyor.forget(id)
         node.groupHost.endDeparture(id)
-        node.emit(.removeGroup(id))
+        node.groupHost.tombstones[id] = tombstone
+        node.emit(.removeGroup(id, leaving: tombstone))
         node.emit(.publish(.groupRemoved(id)))
     }
 

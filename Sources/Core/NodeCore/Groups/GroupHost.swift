@@ -6,6 +6,8 @@ import Primitives
 struct GroupHost {
     /// The logs of groups that were on the disk and have not been started.
     private var restored = OrderedTable<GroupID, RaftRestored>()
+    /// The tombstones of deleted replicas. Each stays until its group returns or its file system is destroyed.
+    var tombstones = OrderedTable<GroupID, HardState>()
     /// The groups whose plan had changed before the node stopped, according to the catalog's log.
     private var replanned: Set<GroupID> = []
     /// Replicas that the plan no longer names, each with the check of the catalog that it waits for. They receive nothing from their group.
@@ -37,6 +39,12 @@ struct GroupHost {
     func hasRestored(_ id: GroupID) -> Bool { restored.contains(id) }
     func wasReplanned(_ id: GroupID) -> Bool { replanned.contains(id) }
     mutating func takeRestored(_ id: GroupID) -> RaftRestored? { restored.remove(id) }
+
+    /// The state from which a replica starts: its log, else the tombstone of its predecessor, else nothing.
+    mutating func takeInitialState(_ id: GroupID, configuration: RaftConfiguration) -> RaftRestored {
+        restored.remove(id)?.starting(from: configuration)
+            ?? RaftRestored(hardState: tombstones.remove(id) ?? HardState(), initialConfiguration: configuration)
+    }
 
     mutating func noteCatalogKnown() { catalogWasKnown = true }
 

@@ -43,6 +43,8 @@ struct HostedGroup {
     var preferredLeaders: [NodeID] = []
     /// Set when the replica has halted. Raft no longer hosts the group then.
     var halt: GroupHalt?
+    /// The tombstone that a halted replica would leave.
+    var tombstone: HardState?
     /// At the leader: no entry after this index stages a part of an upload.
     var uploadPartsThrough: UInt64 = 0
     /// At the leader: the check of the catalog that a change of the membership waits for.

@@ -30,7 +30,7 @@ package struct StoredMachines: Sendable {
         if let (_, raft, machine) = restored.groups.first(where: { $0.0 == .catalog }) {
             catalog = Self.replay(.catalog, machine ?? GroupMachine(), raft).machine.catalog
         }
-        for (id, raft, machine) in restored.groups where id != .catalog {
+        for (id, raft, machine) in restored.groups where id != .catalog && !raft.isTombstone {
             let record = catalog.filesystem(of: id)
             guard let first = machine ?? record.map({ GroupMachine(files: $0) }) else {
                 unknown.append(id)

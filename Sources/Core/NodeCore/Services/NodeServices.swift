@@ -69,6 +69,7 @@ struct NodeServices {
         requests.checkInvariants()
         routes.checkInvariants()
         precondition(!calls.hasUnsent && postponedRaftEffects.isEmpty, "an event has left work undone")
+        for id in groupHost.tombstones.keys { precondition(!groups.contains(id), "\(id) has both a replica and a tombstone") }
         for id in groupHost.applying.keys { precondition(groups.contains(id), "an entry is being applied to \(id), which is gone") }
         for id in groups.keys(where: { $0.halt != nil }) { precondition(!raft.contains(id), "Raft runs \(id), which has halted") }
     }

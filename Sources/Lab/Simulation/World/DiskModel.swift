@@ -68,8 +68,8 @@ struct Disk {
     }
 
     /// The real log orders a removal after the group's pending writes, so none of them outlives it.
-    mutating func remove(_ group: GroupID) {
-        _ = groups.remove(group)
+    mutating func remove(_ group: GroupID, leaving state: HardState?) {
+        groups[group] = state.map { GroupLog(hardState: $0) }
         pending = pending.map { write in Write(token: write.token, parts: write.parts.filter { $0.0 != group }) }
     }
 

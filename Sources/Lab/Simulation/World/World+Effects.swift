@@ -22,7 +22,7 @@ extension World {
         case .persist(let token, let writes): persist(token, writes, node)
         case .saveSnapshot(let group, let metadata, let machine): saveSnapshot(group, metadata, machine, node)
         case .sendSnapshot(let group, let to, let metadata): sendSnapshot(group, metadata, node, Self.index(of: to))
-        case .removeGroup(let group): remove(group, node)
+        case .removeGroup(let group, let state): remove(group, leaving: state, node)
         case .stageWrite(let stage, let offset, let buffer, _, let token): stageWrite(stage, offset, buffer, token, node)
         case .stageBatch(let stage, let buffer, _, let token): stageWrite(stage, PackedContent.stageOffset, buffer, token, node)
         case .storeStage(let stage, let inPlace, let limit, _, let token): storeStage(stage, inPlace, limit, token, node)

@@ -29,9 +29,9 @@ extension World {
         after(diskDelay(node, bytes: bytes), .logSynced(node: node, life: hosts[node].life))
     }
 
-    mutating func remove(_ group: GroupID, _ node: Int) {
-        guard let storage = storage(node) else { return hosts[node].disk.remove(group) }
-        storage.forget(group)
+    mutating func remove(_ group: GroupID, leaving state: HardState?, _ node: Int) {
+        guard let storage = storage(node) else { return hosts[node].disk.remove(group, leaving: state) }
+        storage.forget(group, leaving: state)
         beginSync(node, storage)
     }
 

@@ -32,7 +32,7 @@ package protocol WorldStorage: AnyObject {
     /// Puts writes behind those that wait; `sync` answers with the token.
     func append(_ writes: [(GroupID, RaftPersist)], token: UInt64)
     /// The group leaves: its log and, when that is durable, its snapshots go.
-    func forget(_ group: GroupID)
+    func forget(_ group: GroupID, leaving state: HardState?)
     /// About how much waits to be written; nil where nothing does.
     var waitingBytes: Int64? { get }
     /// Writes what waits.
