@@ -15,6 +15,7 @@ extension NodeState {
             try node.proposeUnstamped(body, to: group, onlyAsLeader: onlyAsLeader, &progress)
         case .changeCatalog(let action): try node.performCatalogChange(action, &progress)
         case .checkCatalog: try node.catchUp(with: .catalog, &progress)
+        case .querySuccessors(let group, let index): try node.querySuccessors(of: group, index: index, &progress)
         case .confirmReplicas: try maintenance.performConfirmation(&node, &progress)
         case .awaitChunks(let group, let version, let chunks):
             try ProgressReporter.performAwaitChunks(group, version, chunks, &surveyor, &node, mover, &progress)
@@ -42,6 +43,7 @@ extension NodeState {
         case .admission(.admit(let token, _)): if let failure { node.emit(.answerJoin(token, .later(failure.cause))) }
         case .propose, .changeCatalog: break
         case .checkCatalog: endCatalogCheck(hasSucceeded: failure == nil)
+        case .querySuccessors(let group, let index): endSuccessorQuery(of: group, heldThrough: failure == nil ? index : nil)
         case .confirmReplicas: maintenance.finishConfirmation(pinned: pinnedChunks(), &node)
         case .awaitChunks(let group, let version, let chunks): ProgressReporter.finishAwaitChunks(group, version, chunks, failure, &node)
         case .bring(let group, let peer, let chunks):

@@ -11,8 +11,18 @@ extension NodeState {
 
     mutating func endCatalogCheck(hasSucceeded: Bool) {
         node.groupHost.catalogChecks.end(hasSucceeded: hasSucceeded)
-        guard hasSucceeded else { return }
-        for group in node.groupHost.departing.keys { if let record = node.catalog.filesystem(of: group) { follow(record) } }
+        if hasSucceeded { continueDepartures() }
+    }
+
+    /// Runs every second, and after each check of the catalog.
+    mutating func continueDepartures() {
+        guard !node.groupHost.departing.isEmpty, node.halt(of: .catalog) == nil else { return }
+        for group in node.groupHost.departing.groups { if let record = node.catalog.filesystem(of: group) { follow(record) } }
+    }
+
+    mutating func endSuccessorQuery(of group: GroupID, heldThrough index: UInt64?) {
+        node.groupHost.departing.endQuery(group, heldThrough: index)
+        if index != nil, node.halt(of: .catalog) == nil, let record = node.catalog.filesystem(of: group) { follow(record) }
     }
 
     /// Removes the replicas of deleted file systems. A group that the catalog does not list was purged if its id has been allocated,
@@ -114,10 +124,10 @@ extension NodeState {
         if planned || leaving, !running, !node.isUnbound || node.groupHost.hasRestored(record.group) { startGroup(record) }
         // A replica that was restored from disk and never started is removed too; nothing else would remove it.
         if planned || leaving {
-            node.groupHost.endDeparture(record.group)
+            node.groupHost.departing.end(record.group)
         } else if !record.isStored {
             removeDestroyedGroup(record.group)
-        } else if node.groups.contains(record.group), node.groupHost.depart(record.group) {
+        } else if node.groups.contains(record.group), node.depart(record.group) {
             removeMovedGroup(record.group)
         }
         mover.followScope(record, &node)

@@ -35,6 +35,7 @@ extension NodeState {
             rebalancer.undoFailedMoves(&node)
             rebalancer.reconcileGroups(&surveyor, &node)
         }
+        continueDepartures()
         beginCatalogCheck()
         expireIdleSessions()
         let localLeases = remoteFiles.renewLocks(&node)

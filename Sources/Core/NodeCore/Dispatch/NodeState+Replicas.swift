@@ -107,7 +107,7 @@ extension NodeState {
         for wait in group.appliedWaits { node.resolve(wait.token, .failed(isDeleted ? gone(group) : moved(group))) }
         rebalancer.endFill(id)
         surveyor.forget(id)
-        node.groupHost.endDeparture(id)
+        node.groupHost.departing.end(id)
         node.groupHost.tombstones[id] = tombstone
         node.emit(.removeGroup(id, leaving: tombstone))
         node.emit(.publish(.groupRemoved(id)))

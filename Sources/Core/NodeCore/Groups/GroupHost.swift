@@ -10,8 +10,8 @@ struct GroupHost {
     var tombstones = OrderedTable<GroupID, HardState>()
     /// The groups whose plan had changed before the node stopped, according to the catalog's log.
     private var replanned: Set<GroupID> = []
-    /// Replicas that the plan no longer names, each with the check of the catalog that it waits for. They receive nothing from their group.
-    private(set) var departing = OrderedTable<GroupID, UInt64>()
+    /// These replicas receive nothing from their groups.
+    var departing = Departures()
     var catalogChecks = CatalogChecks()
     /// Groups led here with timed proposals that the local log has not synced.
     private var unsynced: [GroupID] = []
@@ -47,15 +47,6 @@ struct GroupHost {
     }
 
     mutating func noteCatalogKnown() { catalogWasKnown = true }
-
-    /// Cuts a replica off from its group. Returns true once it may be deleted.
-    mutating func depart(_ id: GroupID) -> Bool {
-        let check = departing[id] ?? catalogChecks.next
-        departing[id] = check
-        return catalogChecks.hasPassed(check)
-    }
-
-    mutating func endDeparture(_ id: GroupID) { if !departing.isEmpty { departing[id] = nil } }
 
     mutating func awaitSync(of id: GroupID) { unsynced.append(id) }
 

@@ -27,6 +27,8 @@ enum BackgroundWork {
     case changeCatalog(CatalogAction)
     /// Brings this node's catalog up to date (`CatalogChecks`).
     case checkCatalog
+    /// Waits until the successors of a departing replica hold its log (`Departures`).
+    case querySuccessors(GroupID, index: UInt64)
     /// Brings all replicas here up to date, before their chunks are marked.
     case confirmReplicas
     /// Waits for the chunks of a version that belong on this node.

@@ -1,0 +1,100 @@
+import Catalog
+import Consensus
+import FileAPI
+import Namespace
+import Placement
+import Primitives
+import Testing
+
+@testable import NodeCore
+
+/// A volume moves from node 0 in `us` to node 1 in `eu`, and back.
+@Suite struct ReturningReplicaTests {
+    private func start(mutant: RaftMutant? = nil) throws -> (TestCluster, FilesystemRecord) {
+        let cluster = TestCluster(
+            [.init(name: "us", nodes: 1), .init(name: "eu", nodes: 1), .init(name: "ap", nodes: 1)], roundTrip: ClusterTests.roundTrip,
+            seed: 4
+        ) { ($0.raft.maximumAppendEntries, $0.raft.maximumInflightMessages, $0.raft.mutant) = (1, 1, mutant) }
+        try #require(cluster.settle())
+        var policy = ReplicationPolicy.volume
+        policy.scope = RegionScope(stored: [RegionID("us")], onDemand: [])
+        let id = try cluster.create(.volume, "data", region: "us", on: 0, policy: policy)
+        cluster.run(for: .seconds(10))
+        try commit(1...6, id, cluster, on: 0)
+        return (cluster, try #require(cluster.catalog.filesystems[id]))
+    }
+
+    private func commit(_ numbers: ClosedRange<Int>, _ id: FilesystemID, _ cluster: TestCluster, on node: Int) throws {
+        let session = try cluster.open(id, on: node)
+        for number in numbers {
+            try cluster.put([UInt8(number)], as: "f\(number)", session, on: node)
+            _ = try cluster.commit(session, on: node)
+        }
+    }
+
+    private func move(_ id: FilesystemID, to region: String, _ cluster: TestCluster) throws {
+        let record = try #require(cluster.catalog.filesystems[id])
+        var policy = record.policy
+        policy.scope = RegionScope(stored: [RegionID(region)], onDemand: [])
+        let planner = ReplicaPlanner(
+            group: record.group, purpose: .volume, policy: policy, table: cluster.catalog.regionTable, keeping: record.plan)
+        let plan = try planner.plan(home: RegionID(region))
+        _ = try cluster.change(.setRegions(record.group, policy.scope, plan, expectedRevision: record.planRevision), on: 2).filesystem()
+    }
+
+    private func awaitDeletion(_ id: FilesystemID, _ cluster: TestCluster, on node: Int) throws {
+        try #require(cluster.run(for: .seconds(300)) { cluster.isSettled && cluster.hosts[node].state.namespace(of: id) == nil })
+    }
+
+    @Test(arguments: [nil, RaftMutant.returningReplicaForgets])
+    func aMoveBackOverAStallingLinkKeepsEveryVersion(mutant: RaftMutant?) throws {
+        let (cluster, record) = try start(mutant: mutant)
+        try move(record.id, to: "eu", cluster)
+        try awaitDeletion(record.id, cluster, on: 0)
+        try commit(7...8, record.id, cluster, on: 1)
+        cluster.run(for: .seconds(30))
+        // The returning replica gets only the first entries, by which it is the only voter.
+        cluster.stalls = { sender, message in
+            guard sender == 1, case .raft(let batch) = message,
+                cluster.hosts[0].state.node.raft.configuration(of: record.group)?.voters == [NodeID(1)]
+            else {
+                return false
+            }
+            return batch.items.contains { $0.group == record.group }
+        }
+        try move(record.id, to: "us", cluster)
+        let isElected = cluster.run(for: .seconds(30)) { cluster.hosts[0].state.node.raft.leader(of: record.group) == NodeID(1) }
+        #expect(isElected == (mutant != nil))
+        guard mutant == nil else { return }
+        cluster.releaseStalled()
+        try awaitDeletion(record.id, cluster, on: 1)
+        #expect(cluster.hosts[0].state.namespace(of: record.id)?.version == VersionID(8))
+    }
+
+    @Test func aTombstoneOutlivesARestartButNotItsFilesystem() throws {
+        let (cluster, record) = try start()
+        let last = try #require(cluster.hosts[0].disk.groups[record.group]?.entries.last)
+        try move(record.id, to: "eu", cluster)
+        try awaitDeletion(record.id, cluster, on: 0)
+        cluster.fail(0)
+        cluster.restart(0)
+        cluster.run(for: .seconds(30))
+        let stored = try #require(cluster.hosts[0].disk.groups[record.group])
+        #expect(stored.hardState.isTombstone && stored.entries.isEmpty && stored.hardState.floor?.index ?? 0 >= last.index)
+        #expect(cluster.hosts[0].state.namespace(of: record.id) == nil)
+        #expect(StoredMachines(cluster.hosts[0].disk.restored).groups.isEmpty)
+        _ = try cluster.change(.deleteFilesystem(.id(record.id), allowMissing: false), on: 2).get()
+        #expect(cluster.run(for: .seconds(30)) { cluster.hosts[0].disk.groups[record.group] == nil })
+    }
+
+    @Test func aReplicaStaysUntilItsSuccessorConfirmsTheLog() throws {
+        let (cluster, record) = try start()
+        cluster.stalls = { sender, message in if case .call(_, .awaitApplied) = message { sender == 0 } else { false } }
+        try move(record.id, to: "eu", cluster)
+        try #require(cluster.run(for: .seconds(300)) { cluster.isSettled })
+        cluster.run(for: .seconds(60))
+        #expect(cluster.hosts[0].state.namespace(of: record.id)?.version == VersionID(6))
+        cluster.releaseStalled()
+        try awaitDeletion(record.id, cluster, on: 0)
+    }
+}
