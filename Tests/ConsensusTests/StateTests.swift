@@ -98,6 +98,15 @@ import Testing
         #expect(later == [HardState(term: 4, votedFor: NodeID(2), commit: 3)])
     }
 
+    @Test(arguments: [([1, 3, 3], (0, 0)), ([3], (2, 3))] as [([UInt64], (UInt64, UInt64))])
+    func aConflictWithACommittedEntryStopsTheReplica(terms: [UInt64], previous: (UInt64, UInt64)) {
+        var state = member(HardState(term: 2, commit: 2), terms: [1, 2])
+        let effects = handleDurably(&state, append(terms, after: previous, term: 3, commit: 3), at: at(1))
+        #expect(effects.contains { if case .conflict(2) = $0 { true } else { false } })
+        #expect(messages(effects).isEmpty && state.log.lastIndex == 2)
+        #expect(!grants(state, last: (9, 9)))
+    }
+
     /// Thesis §3.6.1. The pre-vote asks the same, so nothing else would notice.
     @Test(arguments: [(2, 1, false), (9, 1, false), (1, 2, false), (2, 2, true), (3, 2, true), (1, 3, true)] as [(UInt64, UInt64, Bool)])
     func votesOnlyForLogsAtLeastAsComplete(index: UInt64, term: UInt64, granted: Bool) {

@@ -44,6 +44,7 @@ extension World {
             if role == .leader { elected(node, group, term) }
             log(node, "\(role) t\(term) leader \(leader.map(\.description) ?? "-")", group)
         case .membershipChanged(let group, let configuration): log(node, "\(configuration)", group)
+        case .conflict(let group, let index): checker.fail("\(group): n\(node) has a conflict at the committed index \(index)")
         case .proposalAppended(let group, let id, let index, let term):
             checker.appended(group, id, index: index, term: term)
             log(node, "\(id) appended at \(index)/t\(term)", group)

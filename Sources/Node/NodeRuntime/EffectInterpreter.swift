@@ -18,6 +18,7 @@ final class EffectInterpreter: Sendable {
     private let waiters: RequestWaiters
     private let syncs: SyncExchange
     private let shaper: LinkShaper
+    private let nodeName: String
     private let logger: Logger
     private let post: @Sendable (Event) -> Void
     private let onFault: @Sendable (String) -> Void
@@ -36,7 +37,7 @@ final class EffectInterpreter: Sendable {
     init(
         network: PeerNetwork, gossip: GossipSocket, log: WriteAheadLog, data: DataPlane, snapshots: SnapshotExchange,
         waiters: RequestWaiters,
-        syncs: SyncExchange, shaper: LinkShaper, logger: Logger, post: @escaping @Sendable (Event) -> Void,
+        syncs: SyncExchange, shaper: LinkShaper, nodeName: String, logger: Logger, post: @escaping @Sendable (Event) -> Void,
         onFault: @escaping @Sendable (String) -> Void, onLeft: @escaping @Sendable () -> Void,
         onHandedOver: @escaping @Sendable () -> Void, onHalt: @escaping @Sendable (GroupHalt) -> Void
     ) {
@@ -48,6 +49,7 @@ final class EffectInterpreter: Sendable {
         self.waiters = waiters
         self.syncs = syncs
         self.shaper = shaper
+        self.nodeName = nodeName
         self.logger = logger
         self.post = post
         self.onFault = onFault
@@ -188,7 +190,7 @@ final class EffectInterpreter: Sendable {
         case .groupHalted(let halt):
             logger.error(
                 "replica halted: this node no longer serves {group}",
-                metadata: ["group": "\(halt.group)", "reason": "\(halt)", "hint": "\(GroupHalt.advice)"])
+                metadata: ["group": "\(halt.group)", "reason": "\(halt)", "hint": "\(halt.advice(node: nodeName))"])
             onHalt(halt)
         case .fault(let what):
             logger.error("the node cannot continue", metadata: ["what": "\(what)"])

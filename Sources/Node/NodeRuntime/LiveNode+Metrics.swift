@@ -25,7 +25,7 @@ extension LiveNode {
         let halted = view.groups.count { $0.halt != nil }
         let stale: Int = sample.isStale ? 1 : 0
         var out = core(view.counters)
-        out.append(gauge("groups_halted", "Replicas that have halted at a log entry which this node cannot decode.", halted))
+        out.append(gauge("groups_halted", "Replicas that differ from their groups, or cannot decode a log entry.", halted))
         out.append(gauge("feature_level", "The cluster's feature level.", view.featureLevel.rawValue))
         out.append(gauge("storage_metrics_stale", "1 if the log and chunk metrics are old because the disk does not respond.", stale))
         let (files, fileLimit) = await loop.read { ($0.fileCount, $0.settings.fileLimit) }

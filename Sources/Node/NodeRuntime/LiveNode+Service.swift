@@ -229,7 +229,7 @@ extension LiveNode: NodeService {
         var status = NodeStatus(
             node: NodeID(config.node.id), region: RegionID(config.node.region), clusterName: config.cluster.name, version: Self.version,
             state: state, uptime: uptime, dataDirectory: config.dataDirectory, endpoints: endpoints, members: view.members.map(Self.member),
-            groups: view.groups.map { Self.group($0, withDigest: withDigests) },
+            groups: view.groups.map { group($0, withDigest: withDigests) },
             regions: view.regions.map {
                 NodeStatus.RegionPair(from: $0.from, to: $0.to, median: $0.median, p90: $0.p90, least: $0.least, samples: $0.samples)
             },
@@ -270,13 +270,13 @@ extension LiveNode: NodeService {
         return status
     }
 
-    private static func group(_ group: NodeView.Group, withDigest: Bool) -> GroupReport {
+    private func group(_ group: NodeView.Group, withDigest: Bool) -> GroupReport {
         let digest: Digest? = withDigest ? group.digest : nil
         var status = GroupReport(
             id: group.id, filesystem: group.filesystem, role: group.role, term: group.term, leader: group.leader,
             commitIndex: group.commitIndex, appliedIndex: group.appliedIndex, digest: digest, voters: group.voters,
             learners: group.learners, version: group.version)
-        if let halt = group.halt { status.halted = "\(halt); \(GroupHalt.advice)" }
+        if let halt = group.halt { (status.halted, status.hasDiverged) = ("\(halt); \(halt.advice(node: config.node.name))", halt.hasDiverged) }
         return status
     }
 }

@@ -141,7 +141,8 @@ package final class LiveNode: Sendable {
         }
         let interpreter = EffectInterpreter(
             network: network, gossip: gossip, log: log, data: data, snapshots: parts.snapshots, waiters: waiters, syncs: parts.syncs,
-            shaper: shaper, logger: logger, post: { [loop] in loop.post($0) }, onFault: { [weak self] in self?.failed($0) },
+            shaper: shaper, nodeName: config.node.name, logger: logger, post: { [loop] in loop.post($0) },
+            onFault: { [weak self] in self?.failed($0) },
             onLeft: { [weak self] in self?.life.withLock { $0.onLeft }?() },
             onHandedOver: { [weak self] in self?.life.withLock { $0.onHandedOver }?() },
             onHalt: { [weak self] in self?.halted($0) })

@@ -2,7 +2,7 @@ import APISchema
 import LocalCluster
 import Primitives
 
-/// Diagnoses replicas that have stopped at a log entry which their node cannot decode.
+/// Diagnoses replicas that have halted.
 package enum HaltedReplicas {
     package static func findings(_ rows: [StatusRows.Row]) -> [Finding] {
         var findings: [Finding] = []

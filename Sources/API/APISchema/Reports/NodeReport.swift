@@ -130,6 +130,8 @@ package struct GroupReport: Sendable, Hashable, JSONEncodable {
     package var version: VersionID
     /// Why the replica has halted and what to do; nil while it runs.
     package var halted: String?
+    /// The replica has halted because it differs from the others.
+    package var hasDiverged = false
     /// Stored bytes and regular files of the file system, without its history. Reported only on request.
     package var bytes: UInt64?
     package var files: UInt64?
@@ -167,6 +169,7 @@ package struct GroupReport: Sendable, Hashable, JSONEncodable {
             writer.array { for node in learners { $0.value(node.rawValue) } }
             writer.field("version", version.rawValue)
             writer.field("halted", halted)
+            writer.field("diverged", hasDiverged)
             if let bytes { writer.field("bytes", bytes) }
             if let files { writer.field("files", files) }
         }
@@ -181,6 +184,7 @@ package struct GroupReport: Sendable, Hashable, JSONEncodable {
             learners: try json.nodes("learners"),
             version: VersionID(try json.unsigned("version")))
         halted = json["halted"]?.text
+        if json["diverged"] != nil { hasDiverged = try json.bool("diverged") }
         bytes = json["bytes"]?.uint64
         files = json["files"]?.uint64
     }

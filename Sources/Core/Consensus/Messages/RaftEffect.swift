@@ -41,4 +41,7 @@ package enum RaftEffect: Sendable {
     case roleChanged(RaftRole, term: UInt64, leader: NodeID?)
     /// Another configuration is in force. It may not be committed yet.
     case membershipChanged(RaftConfiguration)
+    /// The leader's log differs from this replica's at a committed index. The replica acknowledges and applies nothing more, and the
+    /// host must remove it.
+    case conflict(index: UInt64)
 }

@@ -50,6 +50,8 @@ package enum RaftEvent: Sendable {
     case recordMembership
     /// See `GroupRebuild`. The state machine applies `command` before any later one.
     indirect case rebuild(GroupRebuild, command: [UInt8]?)
+    /// Stops the replica as a conflict does, and records that in the hard state.
+    case diverged(index: UInt64)
     /// Medians as measured; nodes that are not members are ignored.
     case roundTrips([(NodeID, Duration)])
     case preference(preferredLeaders: [NodeID])

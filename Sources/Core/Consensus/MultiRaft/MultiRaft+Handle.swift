@@ -144,6 +144,7 @@ extension MultiRaft {
             case .sendSnapshot(let peer, let metadata): effects.append(.sendSnapshot(group, to: peer, metadata))
             case .roleChanged(let role, let term, let leader): effects.append(.roleChanged(group, role, term: term, leader: leader))
             case .membershipChanged(let configuration): effects.append(.membershipChanged(group, configuration))
+            case .conflict(let index): effects.append(.conflict(group, index: index))
             }
         }
         scratch = wanted

@@ -55,4 +55,5 @@ package enum MultiRaftEffect: Sendable {
     case sendSnapshot(GroupID, to: NodeID, SnapshotMetadata)
     case roleChanged(GroupID, RaftRole, term: UInt64, leader: NodeID?)
     case membershipChanged(GroupID, RaftConfiguration)
+    case conflict(GroupID, index: UInt64)
 }

@@ -32,6 +32,7 @@ extension RaftState {
         let commit = commitIndex == log.lastIndex ? max(commitIndex, floor.announcedCommit) : commitIndex
         var state = HardState(term: term, votedFor: votedFor, commit: commit)
         if let inherited = floor.inherited, committedMark < inherited { state.floor = inherited }
+        state.divergedAt = divergedAt
         return state
     }
 

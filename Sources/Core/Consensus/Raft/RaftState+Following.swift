@@ -33,8 +33,12 @@ extension RaftState {
             hold(.reject(RaftMessage.Reject(term: self.term, stamp: 0, previousIndex: 0, hintIndex: 0, hintTerm: 0)), to: from)
             return false
         }
+        guard term > self.term || role != .leader else {
+            // Only a voter that has lost its vote can cause two leaders. The next term deposes both, and its leader compares the replicas.
+            becomeFollower(term: term + 1, leader: nil, into: &effects)
+            return false
+        }
         if term > self.term || role != .follower || leader != from {
-            precondition(term > self.term || role != .leader, "\(group): both \(id) and \(from) lead in term \(term)")
             becomeFollower(term: term, leader: from, into: &effects)
         }
         lastHeard = now
@@ -61,6 +65,7 @@ extension RaftState {
 
     mutating func receiveAppend(_ append: RaftMessage.Append, from: NodeID, into effects: inout [RaftEffect]) {
         guard hear(term: append.term, from: from, stamp: append.stamp, lease: append.lease, into: &effects) else { return }
+        if let index = firstConflict(with: append) { return stop(atConflict: index, into: &effects) }
         noteLeaderCommit(append.commit)
         guard let fresh = fit(append, from: from) else { return }
         for entry in fresh {
@@ -71,6 +76,19 @@ extension RaftState {
         followCommit()
         // With news for the disk the answer comes when it is durable.
         if fresh.isEmpty { follow.isAckDue = true }
+    }
+
+    /// The first committed index at which the leader has an entry of another term.
+    private func firstConflict(with append: RaftMessage.Append) -> UInt64? {
+        guard append.previousIndex <= commitIndex else { return nil }
+        func differs(_ index: UInt64, _ term: UInt64) -> Bool { log.term(at: index).map { $0 != term } ?? false }
+        if differs(append.previousIndex, append.previousTerm) { return append.previousIndex }
+        return append.entries.prefix { $0.index <= commitIndex }.first { differs($0.index, $0.term) }?.index
+    }
+
+    mutating func stop(atConflict index: UInt64, into effects: inout [RaftEffect]) {
+        isStopped = true
+        effects.append(.conflict(index: index))
     }
 
     /// Makes room for the entries that are not in the log yet and returns them, or rejects the append.

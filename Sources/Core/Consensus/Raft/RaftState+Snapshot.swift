@@ -37,6 +37,8 @@ extension RaftState {
         if metadata.term > term { becomeFollower(term: metadata.term, leader: nil, into: &effects) }
         if log.term(at: metadata.index) == metadata.term {
             jump(to: metadata)
+        } else if role == .leader || metadata.index <= commitIndex {
+            return stop(atConflict: metadata.index, into: &effects)
         } else {
             replaceLog(with: metadata, into: &effects)
         }
@@ -56,9 +58,6 @@ extension RaftState {
 
     /// The log is shorter, or another: the snapshot takes its place.
     private mutating func replaceLog(with metadata: SnapshotMetadata, into effects: inout [RaftEffect]) {
-        precondition(
-            role != .leader && metadata.index > commitIndex,
-            "\(group): a snapshot at \(metadata) contradicts what is committed through \(commitIndex)")
         if role != .follower { becomeFollower(term: term, leader: nil, into: &effects) }
         snapshot = metadata
         log.reset(index: metadata.index, term: metadata.term)

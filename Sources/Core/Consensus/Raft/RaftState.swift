@@ -71,6 +71,9 @@ package struct RaftState: Sendable {
     package internal(set) var leader: NodeID?
     var reportedRole = RoleReport(role: .follower, term: 0, leader: nil)
     var floor = ElectionFloor()
+    /// See `RaftEffect.conflict`.
+    var isStopped = false
+    var divergedAt: UInt64?
     var votes: [(node: NodeID, granted: Bool)] = []
     package internal(set) var isQuiesced = false
 
@@ -199,6 +202,7 @@ package struct RaftState: Sendable {
         case .changeMembership(let target): changeMembership(target, into: &effects)
         case .recordMembership: recordMembership(into: &effects)
         case .rebuild(let order, let command): rebuild(order, command: command, into: &effects)
+        case .diverged(let index): (isStopped, divergedAt, persistence.isHardStateDirty) = (true, index, true)
         case .roundTrips(let spans):
             roundTrips = spans
             recomputeTiming()
@@ -212,16 +216,18 @@ package struct RaftState: Sendable {
 
     /// Everything that the steps since the last flush have made due.
     mutating func flush(into effects: inout [RaftEffect]) {
-        if role == .leader { advanceLeader(into: &effects) }
+        if role == .leader, !isStopped { advanceLeader(into: &effects) }
         writePending(into: &effects)
-        answerLeader(into: &effects)
-        handCommitted(into: &effects)
+        if !isStopped {
+            answerLeader(into: &effects)
+            handCommitted(into: &effects)
+        }
         report(into: &effects)
         syncTimers(into: &effects)
     }
 
     private mutating func receive(_ message: RaftMessage, from: NodeID, into effects: inout [RaftEffect]) {
-        guard from != id else { return }
+        guard from != id, !isStopped else { return }
         switch message {
         case .append(let append): receiveAppend(append, from: from, into: &effects)
         case .heartbeat(let beat): receiveHeartbeat(beat, from: from, into: &effects)

@@ -108,7 +108,7 @@ extension NodeState {
         switch outcome {
         case .success(let result): if let result { reply = .applied(index: entry.index, result: result) }
         case .failure(let undecodable):
-            haltReplica(GroupHalt(group: id, index: entry.index, entry: undecodable))
+            haltReplica(GroupHalt(group: id, index: entry.index, cause: .undecodable(undecodable)))
             afterApplying(id)
             return false
         }
@@ -210,23 +210,5 @@ extension NodeState {
         case .snapshotSent(let id, let to, let ok): driveRaft(.group(id, .snapshotSendFinished(to: to, ok: ok)))
         default: preconditionFailure("no completion of a group: \(event)")
         }
-    }
-
-    /// Stops a replica until the node restarts. Its state stays at the entry before `halt.index`.
-    private mutating func haltReplica(_ halt: GroupHalt) {
-        let id = halt.group
-        if let tombstone = node.raft.tombstone(of: id) { _ = node.groups.update(id) { $0.tombstone = tombstone } }
-        leaveRaft(id)
-        let term = node.groups.with(id) { $0.term } ?? 0
-        roleChanged(id, .follower, term, nil)
-        let waits = node.groups.update(id) { group -> [WaitToken] in
-            group.halt = halt
-            let unreachable = group.appliedWaits.filter { $0.index >= halt.index }
-            group.appliedWaits.removeAll { $0.index >= halt.index }
-            return unreachable.map { $0.token }
-        }
-        let failure = halt.failure(operation: "read", object: "group \(id)", node: node.settings.id)
-        for token in waits ?? [] { node.resolve(token, .failed(failure)) }
-        node.emit(.publish(.groupHalted(halt)))
     }
 }

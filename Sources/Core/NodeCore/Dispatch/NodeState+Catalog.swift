@@ -121,7 +121,9 @@ extension NodeState {
         let planned = record.isStored && record.plan.contains(node.settings.id)
         // A replica that the plan has dropped stays until the group has settled: its vote and its chunks may be needed until then.
         let leaving = record.isStored && !record.isSettled && (running || node.groupHost.hasRestored(record.group))
-        if planned || leaving, !running, !node.isUnbound || node.groupHost.hasRestored(record.group) { startGroup(record) }
+        // A diverged replica starts only to halt again, which reports it and keeps it from being deleted.
+        let isWanted = planned || leaving || record.isStored && node.groupHost.hasRestoredDiverged(record.group)
+        if isWanted, !running, !node.isUnbound || node.groupHost.hasRestored(record.group) { startGroup(record) }
         // A replica that was restored from disk and never started is removed too; nothing else would remove it.
         if planned || leaving {
             node.groupHost.departing.end(record.group)

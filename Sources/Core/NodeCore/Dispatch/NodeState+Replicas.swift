@@ -36,10 +36,14 @@ extension NodeState {
         }
         let raft = node.groupHost.takeInitialState(.catalog, configuration: initialCatalogConfiguration())
         addToRaft(.catalog, raft)
-        catalogApplied(whole: true)
+        if raft.hardState.divergedAt == nil { catalogApplied(whole: true) }
     }
 
     private mutating func addToRaft(_ id: GroupID, _ restored: RaftRestored) {
+        if let index = restored.hardState.divergedAt {
+            _ = node.groups.update(id) { $0.tombstone = restored.tombstone }
+            return haltReplica(GroupHalt(group: id, index: index, cause: .diverged))
+        }
         var out: [MultiRaftEffect] = []
         node.raft.addGroup(id, restored: restored, now: node.now, into: &out)
         interpret(&out)
@@ -139,6 +143,7 @@ extension NodeState {
             switch effect {
             case .apply(let id, let entries): apply(id, entries)
             case .roleChanged(let id, let role, let term, let leader): roleChanged(id, role, term, leader)
+            case .conflict(let id, let index): haltDivergedReplica(id, at: index)
             default: node.executeRaft(effect)
             }
         }

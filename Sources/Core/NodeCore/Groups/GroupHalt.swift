@@ -26,31 +26,47 @@ struct UndecodableEntry: Error, Hashable, Sendable, CustomStringConvertible {
     }
 }
 
-/// A replica that has stopped at a committed entry which it cannot decode. Skipping the entry would make it diverge from the others.
+/// A replica that has stopped, because it cannot be trusted to agree with its group.
 ///
-/// A halted replica leaves Raft, so it does not vote, lead, acknowledge entries or take snapshots. Its log stays on disk, and a restart
-/// replays it.
+/// A halted replica leaves Raft, so it does not vote, lead, acknowledge entries or take snapshots. Its log stays on disk.
 package struct GroupHalt: Hashable, Sendable, CustomStringConvertible {
-    package let group: GroupID
-    /// The first entry that was not applied.
-    package let index: UInt64
-    package let cause: String
-
-    init(group: GroupID, index: UInt64, entry: UndecodableEntry) {
-        self.group = group
-        self.index = index
-        cause = entry.description
+    enum Cause: Hashable, Sendable {
+        /// Skipping the entry would make the replica diverge. A restart replays the log.
+        case undecodable(UndecodableEntry)
+        /// Its log or its state differs from its group's. It stays halted until an operator rebuilds it.
+        case diverged
+        /// The catalog's replica was deleted for a rebuild, which begins with the next start of the node.
+        case discarded
     }
 
-    package static let advice = "restart the node with the newest version of atoll that runs in the cluster"
+    package let group: GroupID
+    /// The first entry that was not applied, or the entry at which the difference was found.
+    package let index: UInt64
+    let cause: Cause
 
-    package var description: String { "cannot decode committed log entry \(index) (\(cause))" }
+    package var hasDiverged: Bool { cause == .diverged }
+
+    package func advice(node: String) -> String {
+        switch cause {
+        case .undecodable: "restart the node with the newest version of atoll that runs in the cluster"
+        case .diverged: "rebuild it from the other replicas with `atoll node rebuild \(node)`"
+        case .discarded: "restart the node"
+        }
+    }
+
+    package var description: String {
+        switch cause {
+        case .undecodable(let entry): "cannot decode committed log entry \(index) (\(entry))"
+        case .diverged: "it differs from the other replicas at log entry \(index)"
+        case .discarded: "it was deleted for a rebuild"
+        }
+    }
 
     /// The error for a request that needs the halted replica.
     package func failure(operation: String, object: String, node: NodeID) -> FileFailure {
         let replica = group == .catalog ? "the catalog" : "the file system"
         return FileFailure(
             .unavailable, operation: operation, object: object, cause: "the replica of \(replica) on \(node) is halted: \(description)",
-            hint: "use another node, or \(Self.advice)")
+            hint: "use another node, or \(advice(node: node.description))")
     }
 }

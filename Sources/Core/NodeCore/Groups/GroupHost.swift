@@ -37,6 +37,7 @@ struct GroupHost {
     }
 
     func hasRestored(_ id: GroupID) -> Bool { restored.contains(id) }
+    func hasRestoredDiverged(_ id: GroupID) -> Bool { restored.with(id) { $0.hardState.divergedAt != nil } == true }
     func wasReplanned(_ id: GroupID) -> Bool { replanned.contains(id) }
     mutating func takeRestored(_ id: GroupID) -> RaftRestored? { restored.remove(id) }
 

@@ -53,7 +53,7 @@ package struct StoredMachines: Sendable {
                 do throws(UndecodableEntry) {
                     _ = try machine.apply(entry.payload, index: entry.index, adopting: &adopted)
                 } catch {
-                    return (machine, applied, GroupHalt(group: id, index: entry.index, entry: error))
+                    return (machine, applied, GroupHalt(group: id, index: entry.index, cause: .undecodable(error)))
                 }
                 adopted.removeAll(keepingCapacity: true)
             }

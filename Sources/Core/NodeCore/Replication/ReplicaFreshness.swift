@@ -28,10 +28,12 @@ enum ReplicaFreshness {
         }
     }
 
-    /// The nodes to which the HTTP API and the S3 gateway forward a volume's requests. A node whose disk is stalled cannot catch up, so it
-    /// leaves them to any working replica. A slow one leaves them only to its own region, because its reads may be faster than remote ones.
+    /// The nodes to which the HTTP API and the S3 gateway forward a volume's requests. A node whose disk is stalled, or whose replica has
+    /// halted, leaves them to any working replica. A slow one leaves them only to its own region: its reads may be faster than remote ones.
     static func substitutes(for volume: FilesystemID, _ node: NodeServices) -> [NodeID] {
-        if node.isDiskStalled { return node.catalogRecord(volume)?.plan.replicas.map(\.node).filter(node.isResponsive) ?? [] }
+        if node.isDiskStalled || node.group(of: volume).flatMap(node.halt) != nil {
+            return node.catalogRecord(volume)?.plan.replicas.map(\.node).filter { $0 != node.settings.id && node.isResponsive($0) } ?? []
+        }
         let ahead = betterNeighbours(for: volume, node)
         // Without a leader, the neighbours may be behind this replica.
         guard node.isSlow(node.settings.id), let group = node.group(of: volume), node.raft.leader(of: group) != nil else { return ahead }

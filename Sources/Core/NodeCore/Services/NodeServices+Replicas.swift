@@ -85,10 +85,10 @@ extension NodeServices {
         deferred.swapSpare(&out)
     }
 
-    /// Applying entries and changing roles involves every part of the node, so those two effects are left to `NodeState`.
+    /// Applying entries, changing roles and halting involve every part of the node, so those effects are left to `NodeState`.
     mutating func executeRaft(_ effect: MultiRaftEffect) {
         switch effect {
-        case .apply, .roleChanged: postponedRaftEffects.append(effect)
+        case .apply, .roleChanged, .conflict: postponedRaftEffects.append(effect)
         case .send(let to, let batch): send(batch, to: to)
         case .persist(let token, let writes): emit(.persist(token: token, writes))
         case .startTimer(let timer, let at): emit(.startTimer(.raft(timer), generation: 0, at: at))

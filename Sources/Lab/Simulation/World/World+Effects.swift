@@ -75,7 +75,7 @@ extension World {
             guard wasRebuilt || term >= failovers.newestTerms[group] ?? 0 else { return }
             failovers.newestTerms[group] = term
             leaderElected(group, node)
-        case .groupHalted(let halt): violate(.format, "n\(node + 1) halts \(halt.group): \(halt)")
+        case .groupHalted(let halt): violate(halt.hasDiverged ? .convergence : .format, "n\(node + 1) halts \(halt.group): \(halt)")
         case .fault(let text): trace.line(now, "n\(node + 1) fault: \(text)")
         case .contentLost(let id, let name, let chunks, let files):
             trace.line(now, "n\(node + 1) no node gives \(chunks) chunks of \(files) files of \(name)")
