@@ -50,6 +50,8 @@ enum MessageSamples {
             .answer(CallID(7), .applied(index: 8, result: [9, 10])), .answer(CallID(8), .done), .answer(CallID(9), .notLeader(NodeID(1))),
             .answer(CallID(10), .notLeader(nil)), .answer(CallID(11), .failed(failure)),
             .answer(CallID(12), .lacking([SHA256.hash([1]), SHA256.hash([2])])),
+            .call(CallID(15), .digest(GroupID(5), index: 6)), .call(CallID(16), .verdict(GroupID(5), index: 6, SHA256.hash([1]))),
+            .answer(CallID(15), .digest(SHA256.hash([2]))),
             .tellingCall(CallID(13), .compound(compound, stamp)),
             .expiringCall(CallID(14), .compound(compound, stamp), expiry: WallTime(nanoseconds: 15), isTimed: true),
             .answer(CallID(14), .expired(WallTime(nanoseconds: 16))),

@@ -7,7 +7,7 @@ import Testing
     /// Each part, the name that others use for it, and the types that may call it.
     private static let parts: [(type: String, name: String, callers: [String])] = [
         ("Admission", "admission", []), ("FileLeader", "fileLeader", []), ("RemoteFileClient", "remoteFiles", []),
-        ("ChunkMaintenance", "maintenance", []), ("Rebalancer", "rebalancer", []),
+        ("ChunkMaintenance", "maintenance", []), ("Rebalancer", "rebalancer", []), ("ReplicaChecker", "checker", []),
         ("Surveyor", "surveyor", ["Rebalancer", "ProgressReporter"]), ("VolumeSessions", "volumes", volumeWorkers),
         (
             "ContentMover", "mover",

@@ -116,6 +116,10 @@ extension APIClient {
 
     package func document() async throws(FileFailure) -> JSON { try await json(Call(.GET, "/v1/openapi.json", object: "document")) }
 
+    package func checkReplicas() async throws(FileFailure) -> ReplicaCheckReport {
+        try ReplicaCheckReport(json: try await json(Call(.POST, "/v1/replicas/check", object: "replicas", isRepeatable: true)))
+    }
+
     /// One step of the recovery from a lost majority. The step and the node's report are in XDR.
     package func recover(_ step: [UInt8]) async throws(FileFailure) -> [UInt8] {
         var call = Call(.POST, "/v1/recovery", object: "recovery", isRepeatable: true)

@@ -31,6 +31,8 @@ package enum Event: Sendable {
     // Gossip.
     /// This node's disk, measured now and then: its size, and what content may still take.
     case disk(capacity: UInt64, free: UInt64)
+    /// Compares the replicas of every group that this node leads.
+    case checkReplicas
     /// The verdict of the host's `StallDetector` has changed.
     case diskStalled(Bool)
     /// The result of the host's `SyncMeter`: when it changes, and every second while it is not zero.

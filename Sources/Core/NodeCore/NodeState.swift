@@ -20,6 +20,7 @@ package struct NodeState {
     var maintenance: ChunkMaintenance
     var surveyor = Surveyor()
     var rebalancer = Rebalancer()
+    var checker = ReplicaChecker()
 
     /// The state that was on disk when the node started.
     package struct Restored {
@@ -93,6 +94,7 @@ package struct NodeState {
                 node.emit(.dropBuffer(attachment.buffer))
             }
         case .recovery(let step): recover(step)
+        case .checkReplicas: checker.beginRound(&node)
         case .peerConnected(let peer): peerConnected(peer)
         case .peerAccepted(let peer): node.resendCalls(to: peer)
         case .peerLost(let peer): peerLost(peer)
@@ -155,5 +157,6 @@ package struct NodeState {
         maintenance.checkInvariants(node)
         surveyor.checkInvariants(node)
         rebalancer.checkInvariants(node)
+        checker.checkInvariants()
     }
 }

@@ -67,6 +67,8 @@ enum OpenAPISchemas {
             "type": "object", "properties": {"id": {"type": "integer"}, "region": {"type": "string"}, "status": {"type": "string"},
             "incarnation": {"type": "integer"}, "rtt_ms": {"type": ["number", "null"]}, "endpoints": {"$ref": "#/components/schemas/Endpoints"},
             "disk_bytes": {"type": "integer"}, "free_bytes": {"type": "integer"}}}}}},
+        "ReplicaCheck": {"type": "object", "properties": {"unchecked": {"type": "array", "items": {"type": "integer"},
+            "description": "the groups whose replicas were not all compared"}}},
         "GossipKeys": {"type": "object", "properties": {"node": {"type": "integer"}, "seals": {"type": "integer"},
             "opens": {"type": "array", "items": {"type": "integer"}}}},
         "Collection": {"type": "object", "properties": {"state": {"enum": ["idle", "collecting", "compacting", "done", "failed"]},

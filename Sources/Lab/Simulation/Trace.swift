@@ -78,6 +78,7 @@ extension Event {
         case .message(_, .relayed, _): 43
         case .diskStalled: 44
         case .diskMeasured: 45
+        case .checkReplicas: 46
         }
     }
 

@@ -59,6 +59,8 @@ package protocol NodeService: SessionServer, VolumeUsageService {
     func stallDisk(_ isStalled: Bool) async throws(FileFailure)
     /// Performs a `NodeCore.RecoveryStep`, and returns the node's `RecoveryReport`. Both are in XDR.
     func recover(_ step: [UInt8]) async throws(FileFailure) -> [UInt8]
+    /// Compares the replicas of the groups that this node leads. Returns the groups that were not fully compared within a few seconds.
+    func checkReplicas() async throws(FileFailure) -> [GroupID]
     /// The result of a survey that began at most `maxAge` ago, or of any that is still valid. Begins one if necessary.
     func content(of filesystem: FilesystemID, maxAge: Duration?, within: Duration) async throws(FileFailure) -> ContentHealth
     /// The files of a version, by default the newest, that have the chunks which the last survey did not find.
@@ -82,6 +84,10 @@ extension NodeService {
 
     package func recover(_ step: [UInt8]) async throws(FileFailure) -> [UInt8] {
         throw FileFailure(.notSupported, operation: "recover", object: "node", cause: "it holds no replicas")
+    }
+
+    package func checkReplicas() async throws(FileFailure) -> [GroupID] {
+        throw FileFailure(.notSupported, operation: "check", object: "node", cause: "it holds no replicas")
     }
 
     package func content(of filesystem: FilesystemID, maxAge: Duration?, within: Duration) async throws(FileFailure) -> ContentHealth {

@@ -21,6 +21,7 @@ struct ClusterExamination {
             return faults + [Finding(.wrong, "token", "the nodes reject the token; \(advice)")] + certificates
         }
         let reports = asked.answers
+        let comparison = await ReplicaComparison(cluster, nodes: reports.map { $0.node })
         let rows: [StatusRows.Row]
         if let local = cluster.local {
             rows = await StatusRows.collect(local.file, local.directory)
@@ -28,7 +29,7 @@ struct ClusterExamination {
             rows = await StatusRows.collect(cluster)
         }
         let history = await HistoryExamination(cluster: cluster, nodes: reports.map { $0.node }).findings()
-        let groups = await GroupExamination(cluster: cluster, rows: rows).findings()
+        let groups = await GroupExamination(cluster: cluster, rows: rows, uncompared: comparison.finding(rows)).findings()
         return faults + states(rows) + (await members(rows)) + groups + versions(reports.map { ($0.node.name, $0.answer.version) })
             + certificates + history
             + (await links(isWhole: reports.count == cluster.nodes.count))

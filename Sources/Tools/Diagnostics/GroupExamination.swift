@@ -10,6 +10,8 @@ struct GroupExamination {
 
     let cluster: ClusterNodes
     let rows: [StatusRows.Row]
+    /// Set if the nodes could not compare all replicas.
+    var uncompared: Finding?
 
     func findings() async -> [Finding] {
         var replicas: [GroupID: [Replica]] = [:]
@@ -34,9 +36,13 @@ struct GroupExamination {
                 }
                 ?? (group.rawValue == 0 ? "the catalog" : "group \(group.rawValue)")
             if !unavailable.contains(group), let finding = Self.leadership(what, members) { out.append(finding) }
-            out += Self.agreement(what, members)
+            out += Self.agreement(what, members.filter { $0.report.halted == nil })
         }
-        if out.isEmpty { out = [Finding(.good, "groups", "\(replicas.count)/\(replicas.count) Raft groups have a leader; replicas agree")] }
+        if out.isEmpty {
+            let agreement = uncompared == nil ? "; replicas agree" : ""
+            out = [Finding(.good, "groups", "\(replicas.count)/\(replicas.count) Raft groups have a leader\(agreement)")]
+        }
+        if let uncompared { out.append(uncompared) }
         let available = filesystems.values.filter { !unavailable.contains($0.group) }.sorted { $0.group < $1.group }
         if !lists.isEmpty, replicas.keys.contains(where: { $0.rawValue != 0 && filesystems[$0] == nil }) {
             out.append(

@@ -90,6 +90,8 @@ package struct FeatureLevel: Hashable, Comparable, Sendable, CustomStringConvert
     package static let claimGaps = FeatureLevel(19)
     /// Version 2 of Raft's hard state, by which a deleted replica leaves a tombstone and a diverged one stays halted.
     package static let tombstones = FeatureLevel(19)
+    /// Replicas compare their digests. A change of what a digest covers needs a new level, and no check may run below that.
+    package static let replicaChecks = FeatureLevel(19)
 
     /// The level of a node that declares none: that of the first release.
     package static let baseline = FeatureLevel(4)

@@ -8,6 +8,13 @@ extension CatalogState: XDRCodable {
     /// SHA-256 of the state; equal on replicas that have applied the same entries.
     package var digest: Digest { SHA256.hash(xdrBytes) }
 
+    /// Leaves out the parts that hold messages for people, whose wording differs between versions.
+    package var recordsDigest: Digest {
+        var records = self
+        (records.history, records.apps, records.clients) = ([], OrderedTable(), CatalogState().clients)
+        return records.digest
+    }
+
     package func encode(to writer: inout XDRWriter) {
         writer.write(Self.snapshotVersion)
         writer.write(appliedIndex)

@@ -13,6 +13,9 @@ struct OutgoingCall {
         case bring([ChunkReference])
         case content(ContentRequest)
         case clone(CloneOrder)
+        case digest(index: UInt64)
+        /// Never sent to this node itself.
+        case verdict(index: UInt64, Digest)
     }
     let group: GroupID
     let body: Body
@@ -38,7 +41,7 @@ struct OutgoingCall {
         case .propose: true
         case .compound(_, let stamp, _): stamp != nil
         // A clone only fills its target, and its proposals are calls of their own.
-        case .awaitApplied, .bring, .content, .clone: false
+        case .awaitApplied, .bring, .content, .clone, .digest, .verdict: false
         }
     }
 
@@ -124,7 +127,7 @@ struct CallTable {
         for (id, call) in pending where call.destination == peer {
             switch call.body {
             case .bring, .content: if withTransfers { unsent.append(id) }
-            case .propose, .compound, .awaitApplied, .clone: unsent.append(id)
+            case .propose, .compound, .awaitApplied, .clone, .digest, .verdict: unsent.append(id)
             }
         }
     }

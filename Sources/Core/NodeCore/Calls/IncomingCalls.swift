@@ -29,6 +29,8 @@ struct IncomingCalls {
     /// The answered calls, oldest first.
     private var answered = BoundedQueue<ServedCall>(capacity: 8_192)
     private(set) var waits: [RemoteWait] = []
+    /// The calls for the digest at an index that has not been applied yet.
+    private(set) var digestWaits: [RemoteWait] = []
 
     func state(of call: ServedCall) -> State? { states[call] }
     mutating func begin(_ call: ServedCall) { states[call] = .executing }
@@ -44,7 +46,18 @@ struct IncomingCalls {
 
     /// A wait beyond the limit is ignored; the peer sends its call again.
     mutating func add(_ wait: RemoteWait) { if waits.count < Self.waitLimit { waits.append(wait) } }
-    mutating func expireWaits(now: Instant) { waits.removeAll { $0.deadline <= now } }
+    mutating func addDigestWait(_ wait: RemoteWait) { if digestWaits.count < Self.waitLimit { digestWaits.append(wait) } }
+
+    mutating func expireWaits(now: Instant) {
+        waits.removeAll { $0.deadline <= now }
+        digestWaits.removeAll { $0.deadline <= now }
+    }
+
+    mutating func takeDigestWaits(of group: GroupID, through index: UInt64) -> [RemoteWait] {
+        let taken = digestWaits.filter { $0.group == group && $0.index <= index }
+        if !taken.isEmpty { digestWaits.removeAll { $0.group == group && $0.index <= index } }
+        return taken
+    }
 
     /// Removes and returns the waits at `positions`, in their order.
     mutating func takeWaits(at positions: RangeSet<Int>) -> [RemoteWait] {

@@ -126,6 +126,15 @@ extension Call: XDRCodable {
             writer.write(UInt32(9))
             writer.write(group)
             writer.write(request)
+        case .digest(let group, let index):
+            writer.write(UInt32(10))
+            writer.write(group)
+            writer.write(index)
+        case .verdict(let group, let index, let digest):
+            writer.write(UInt32(11))
+            writer.write(group)
+            writer.write(index)
+            writer.write(digest)
         case .bring(let group, let chunks):
             writer.write(UInt32(6))
             writer.write(group)
@@ -144,6 +153,8 @@ extension Call: XDRCodable {
         case 7: self = .clone(try reader.value())
         case 8: self = .leader(try reader.value())
         case 9: self = .content(try reader.value(), try reader.value())
+        case 10: self = .digest(try reader.value(), index: try reader.uint64())
+        case 11: self = .verdict(try reader.value(), index: try reader.uint64(), try reader.value())
         case let other: throw .badValue(what: "call", value: UInt64(other))
         }
     }
@@ -176,6 +187,9 @@ extension Answer: XDRCodable {
         case .expired(let time):
             writer.write(UInt32(9))
             writer.write(time)
+        case .digest(let digest):
+            writer.write(UInt32(10))
+            writer.write(digest)
         case .lacking(let chunks):
             writer.write(UInt32(6))
             writer.write(chunks)
@@ -193,6 +207,7 @@ extension Answer: XDRCodable {
         case 7: self = .gathered(wideAreaBytes: try reader.uint64())
         case 8: self = .references(try reader.value())
         case 9: self = .expired(try reader.value())
+        case 10: self = .digest(try reader.value())
         case let other: throw .badValue(what: "answer", value: UInt64(other))
         }
     }

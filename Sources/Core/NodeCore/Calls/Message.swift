@@ -50,6 +50,10 @@ package enum Call: Sendable {
     /// Answered when this node holds all of these chunks of the group's file system: it fetches what it has not.
     case bring(GroupID, [ChunkReference])
     case content(GroupID, ContentRequest)
+    /// Answered with the digest of the replica's state when it has applied exactly `index`. Requires `FeatureLevel.replicaChecks`.
+    case digest(GroupID, index: UInt64)
+    /// The group's digest at `index`. A replica that has answered with another one halts.
+    case verdict(GroupID, index: UInt64, Digest)
 }
 
 /// Sessions of one group that a client node vouches for.
@@ -72,6 +76,7 @@ package enum Answer: Sendable {
     /// From a gateway: it has the chunks, and fetched this many bytes of them from other regions.
     case gathered(wideAreaBytes: UInt64)
     case references(ReferencePage)
+    case digest(Digest)
     /// Ask the other one; nil where nobody is known to lead.
     case notLeader(NodeID?)
     /// The call arrived after its expiry. Carries the receiver's time, because the clocks may differ.

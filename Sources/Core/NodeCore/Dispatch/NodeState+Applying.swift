@@ -113,6 +113,7 @@ extension NodeState {
             return false
         }
         node.counters.entriesApplied += 1
+        node.answerDigestWaits(of: id)
         if node.settings.revealsAppliedEntries { node.groupHost.appliedEntries.append((group: id, entry: entry)) }
         if let waiting = node.groups.update(id, { $0.proposals.takeApplied(entry.index) }) ?? nil {
             if waiting.term == entry.term, let reply {
@@ -204,6 +205,7 @@ extension NodeState {
                 ($0.lag.incoming, $0.lag.awaited) = (OrderedTable(), OrderedTable())
             }
             driveRaft(.group(id, .snapshotReceived(metadata)))
+            node.answerDigestWaits(of: id)
             // The chunks of the entries that the snapshot covers were never adopted.
             maintenance.expedite(node)
             afterApplying(id, isReplaced: true)

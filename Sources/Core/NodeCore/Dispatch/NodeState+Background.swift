@@ -16,6 +16,7 @@ extension NodeState {
         case .changeCatalog(let action): try node.performCatalogChange(action, &progress)
         case .checkCatalog: try node.catchUp(with: .catalog, &progress)
         case .querySuccessors(let group, let index): try node.querySuccessors(of: group, index: index, &progress)
+        case .checkReplicas(let check): try check.perform(&node, &progress)
         case .confirmReplicas: try maintenance.performConfirmation(&node, &progress)
         case .awaitChunks(let group, let version, let chunks):
             try ProgressReporter.performAwaitChunks(group, version, chunks, &surveyor, &node, mover, &progress)
@@ -44,6 +45,10 @@ extension NodeState {
         case .propose, .changeCatalog: break
         case .checkCatalog: endCatalogCheck(hasSucceeded: failure == nil)
         case .querySuccessors(let group, let index): endSuccessorQuery(of: group, heldThrough: failure == nil ? index : nil)
+        case .checkReplicas(let check):
+            let result = progress.background.check
+            if let digest = result.digest { acceptVerdict(digest, at: check.index, of: check.group) }
+            checker.finish(check.group, isComplete: result.isComplete, &node)
         case .confirmReplicas: maintenance.finishConfirmation(pinned: pinnedChunks(), &node)
         case .awaitChunks(let group, let version, let chunks): ProgressReporter.finishAwaitChunks(group, version, chunks, failure, &node)
         case .bring(let group, let peer, let chunks):

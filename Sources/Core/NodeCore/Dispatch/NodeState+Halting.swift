@@ -23,6 +23,12 @@ extension NodeState {
         node.emit(.publish(.groupHalted(halt)))
     }
 
+    /// A replica that has been rebuilt or replaced by a snapshot since the check has no reported digest, and ignores the verdict.
+    mutating func acceptVerdict(_ digest: Digest, at index: UInt64, of id: GroupID) {
+        guard let own = node.groups[id]?.reportedDigest, own.index == index, own.digest != digest else { return }
+        haltDivergedReplica(id, at: index)
+    }
+
     /// Below `FeatureLevel.tombstones` the halt cannot be recorded, and lasts only until a restart.
     mutating func haltDivergedReplica(_ id: GroupID, at index: UInt64) {
         guard node.raft.contains(id) else { return }

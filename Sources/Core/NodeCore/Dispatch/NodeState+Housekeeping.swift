@@ -35,6 +35,7 @@ extension NodeState {
             rebalancer.undoFailedMoves(&node)
             rebalancer.reconcileGroups(&surveyor, &node)
         }
+        checker.tick(&node)
         continueDepartures()
         beginCatalogCheck()
         expireIdleSessions()

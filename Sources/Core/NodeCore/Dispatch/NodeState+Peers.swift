@@ -58,7 +58,10 @@ extension NodeState {
         node.emit(.peer(record))
         noteDisk(of: record.id)
         switch record.status {
-        case .alive: if previous == .dead || previous == .left { driveRaft(.reachable(record.id)) }
+        case .alive:
+            guard previous == .dead || previous == .left else { break }
+            driveRaft(.reachable(record.id))
+            checker.hastenRound(now: node.now)
         case .dead, .left:
             driveRaft(.unreachable(record.id))
             node.failTransfers(to: record.id)
@@ -140,6 +143,9 @@ extension NodeState {
             fileLeader.renewSessions(leases, of: from, node)
             node.answer(id, to: from, .done)
         case .progress(let reports): ProgressReporter.receive(reports, from: from, &node)
+        case .verdict(let group, let index, let digest):
+            acceptVerdict(digest, at: index, of: group)
+            node.answer(id, to: from, .done)
         default: node.serve(id, call, from: from, attachment: attachment, isTimed: isTimed, deadline: deadline)
         }
     }
@@ -148,6 +154,7 @@ extension NodeState {
     private func group(of call: Call) -> GroupID? {
         switch call {
         case .propose(let group, _), .awaitApplied(let group, _), .leader(let group), .bring(let group, _), .content(let group, _): group
+        case .digest(let group, _), .verdict(let group, _, _): group
         case .compound(let compound, _): node.group(of: compound.filesystem)
         case .clone(let order): node.group(of: order.source)
         case .renew, .progress: nil

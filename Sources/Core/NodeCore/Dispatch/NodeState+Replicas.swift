@@ -167,7 +167,10 @@ extension NodeState {
         if wasLeader, role != .leader { lostLeadership(id, leader) }
         if role == .leader { gainedLeadership(id) }
         // The first term is the group's creation.
-        if role == .leader, !wasLeader, term > 1 { node.recordElection(in: id) }
+        if role == .leader, !wasLeader, term > 1 {
+            node.recordElection(in: id)
+            checker.request(id, node)
+        }
         guard let leader else { return }
         ReplicaFreshness.endReplayIfCaughtUp(id, &node)
         node.calls.leaderElected(leader, of: id, now: node.now)

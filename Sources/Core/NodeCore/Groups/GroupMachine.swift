@@ -20,6 +20,9 @@ package struct GroupMachine: Sendable {
     /// Equal on replicas that have applied the same entries.
     package var digest: Digest { files?.namespace.namespaceDigest.state ?? catalog.digest }
 
+    /// Like `digest`, and also equal between replicas that different versions of the program have built.
+    var comparableDigest: Digest { files?.namespace.namespaceDigest.state ?? catalog.recordsDigest }
+
     /// Applies a committed entry and returns the result for its proposer. After an error no later entry may be applied.
     mutating func apply(_ payload: [UInt8], index: UInt64, adopting: inout [ChunkReference]) throws(UndecodableEntry) -> [UInt8] {
         if files != nil { return try files!.apply(payload, index: index, adopting: &adopting) }

@@ -43,6 +43,8 @@ struct HostedGroup {
     var preferredLeaders: [NodeID] = []
     /// Set when the replica has halted. Raft no longer hosts the group then.
     var halt: GroupHalt?
+    /// The digest that this replica has last reported for a check.
+    var reportedDigest: (index: UInt64, digest: Digest)?
     /// The tombstone that a halted replica would leave.
     var tombstone: HardState?
     /// At the leader: no entry after this index stages a part of an upload.
@@ -70,6 +72,7 @@ struct HostedGroup {
 
     mutating func restart(from machine: GroupMachine, members: [NodeID]) {
         self.machine = machine
+        reportedDigest = nil
         lag.joinedAt = OrderedTable()
         noteMembers(members)
     }

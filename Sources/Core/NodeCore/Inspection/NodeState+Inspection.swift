@@ -16,6 +16,12 @@ extension NodeState {
     package var keptReads: (ranges: Int, buffers: Int, bytes: UInt64) { remoteFiles.keptReads }
     package var adoptedNodes: [NodeRecord] { maintenance.adoptedNodes(node) }
     package var contentAtRisk: [ContentHealth] { surveyor.contentAtRisk(node) }
+    package var refusalOfReplicaCheck: FileFailure? {
+        node.supports(.replicaChecks) ? nil : node.unsupported(.replicaChecks, operation: "check", object: "replicas")
+    }
+
+    package var uncheckedGroups: (pending: [GroupID], incomplete: [GroupID]) { checker.uncheckedGroups(node) }
+
     package var partialFaults: [PartialFault] { node.partialFaults(for: nil) }
     package var timeline: [TimelineEntry] { node.timeline.entries }
     package var corruptionMark: UInt64 { surveyor.corruptionMark(node) }

@@ -15,6 +15,7 @@ struct BackgroundScratch {
     var answer = Answer.done
     var surplus = SurplusCheck.Outcome()
     var tally: ContentSurvey.Tally?
+    var check = ReplicaCheck.Result()
 
     mutating func endFetch(unavailable: [ChunkID]) { unavailableChunks = unavailable }
 

@@ -29,6 +29,7 @@ enum BackgroundWork {
     case checkCatalog
     /// Waits until the successors of a departing replica hold its log (`Departures`).
     case querySuccessors(GroupID, index: UInt64)
+    indirect case checkReplicas(ReplicaCheck)
     /// Brings all replicas here up to date, before their chunks are marked.
     case confirmReplicas
     /// Waits for the chunks of a version that belong on this node.

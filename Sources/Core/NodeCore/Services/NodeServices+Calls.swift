@@ -64,6 +64,8 @@ extension NodeServices {
         case .awaitApplied(let index): (body, isTimed) = (.awaitApplied(call.group, index: index), false)
         case .bring(let chunks): (body, isTimed) = (.bring(call.group, chunks), false)
         case .content(let request): (body, isTimed) = (.content(call.group, request), false)
+        case .digest(let index): (body, isTimed) = (.digest(call.group, index: index), false)
+        case .verdict(let index, let digest): (body, isTimed) = (.verdict(call.group, index: index, digest), false)
         case .clone(let order): (body, isTimed) = (.clone(order), false)
         case .compound(let compound, let stamp, let payload):
             body = .compound(compound, stamp)
@@ -97,9 +99,9 @@ extension NodeServices {
         case .propose: return .milliseconds(1_500) + roundTrip * 4
         // A commit may wait for a relayed push. A duplicate joins the transfers of the first call.
         case .bring where supports(.spreadContent): return .seconds(1 << min(call.attempts, 6)) + roundTrip * 4
-        case .awaitApplied, .bring, .content: return .seconds(60)
+        case .awaitApplied, .bring, .content, .digest: return .seconds(60)
         case .clone: return .seconds(600)
-        case .compound: return .seconds(5) + roundTrip * 8
+        case .compound, .verdict: return .seconds(5) + roundTrip * 8
         }
     }
 
@@ -153,7 +155,7 @@ extension NodeServices {
             if calls.refused(id, by: from, leader: leader, now: now) { transmit(id) }
             return
         case .expired(let time): return calls.expired(id, at: from, time: time, now: now)
-        case .compound, .applied, .done, .lacking, .gathered, .references, .failed: break
+        case .compound, .applied, .done, .lacking, .gathered, .references, .digest, .failed: break
         }
         calls.remove(id)
         if !groups.contains(call.group), from != settings.id { calls.noteLeader(from, of: call.group) }
@@ -172,6 +174,7 @@ extension NodeServices {
         case .done: resolve(call.token, .done, cost: cost, wait: wait)
         case .gathered(let bytes): resolve(call.token, .computed(bytes), cost: cost, wait: wait)
         case .references(let page): resolve(call.token, .computed(page), cost: cost, wait: wait)
+        case .digest(let digest): resolve(call.token, .computed(digest), cost: cost, wait: wait)
         case .lacking(let chunks): resolve(call.token, .missing(chunks), cost: cost, wait: wait)
         case .failed(let failure): resolve(call.token, .failed(failure), cost: cost, wait: wait)
         case .notLeader, .expired: break

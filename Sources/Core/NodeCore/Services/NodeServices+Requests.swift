@@ -17,7 +17,7 @@ extension NodeServices {
     func endedWait(_ call: OutgoingCall, timing: [TimePart]?, by node: NodeID) -> EndedWait {
         let region = self.region(of: node) ?? settings.region
         switch call.body {
-        case .awaitApplied: return EndedWait(rest: .replica, region: region)
+        case .awaitApplied, .digest, .verdict: return EndedWait(rest: .replica, region: region)
         case .content: return EndedWait(rest: .chunks, region: region)
         case .bring, .clone: return EndedWait(rest: .answer, region: region)
         case .compound, .propose: break

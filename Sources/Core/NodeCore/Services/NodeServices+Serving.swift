@@ -13,6 +13,8 @@ extension NodeServices {
                 id, .propose(call.group, envelope: envelope), from: settings.id, attachment: nil, isTimed: call.isTimed, deadline: deadline)
         case .awaitApplied(let index):
             serve(id, .awaitApplied(call.group, index: index), from: settings.id, attachment: nil)
+        case .digest(let index): serve(id, .digest(call.group, index: index), from: settings.id, attachment: nil)
+        case .verdict: preconditionFailure("a leader judges its own replica without a call")
         case .clone(let order): serve(id, .clone(order), from: settings.id, attachment: nil)
         case .compound(let compound, let stamp, let payload):
             serve(id, .compound(compound, stamp), from: settings.id, attachment: payload, isTimed: call.isTimed, deadline: deadline)
@@ -76,7 +78,9 @@ extension NodeServices {
             if let refusal = startTask(.content(from: from, id, group, request), within: .seconds(50)) {
                 answer(id, to: from, .failed(refusal))
             }
-        case .renew, .progress: preconditionFailure("NodeState dispatches these calls")
+        case .digest(let group, let index):
+            serveDigest(RemoteWait(group: group, index: index, node: from, call: id, deadline: now + ReplicaCheck.timeout))
+        case .renew, .progress, .verdict: preconditionFailure("NodeState dispatches these calls")
         case .leader(let group):
             // See `queryClocks`. The uncorrected time keeps the peers' votes independent.
             if let deadline, deadline <= now { return answer(id, to: from, .expired(clock.localTime(at: now))) }

@@ -45,6 +45,11 @@ extension APIRoutes {
                 access: .admin, gives: .bytes
             ) { try await snapshot($0) },
             APIRoute(
+                method: .post, path: "/v1/replicas/check", name: "checkReplicas",
+                about: "Compares the replicas of the groups that this node leads, for up to 5 s. A replica that differs halts.",
+                access: .admin, givesSchema: "ReplicaCheck"
+            ) { _ in .json(ReplicaCheckReport(unchecked: try await service.checkReplicas())) },
+            APIRoute(
                 method: .post, path: "/v1/recovery", name: "recoverGroups",
                 about: "One XDR-encoded step of `atoll node recover` on this node. Returns the positions of its replicas.", access: .admin,
                 takes: .bytes, gives: .bytes

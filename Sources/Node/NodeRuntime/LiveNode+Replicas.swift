@@ -1,0 +1,21 @@
+import Catalog
+package import FileAPI
+import Logging
+import NodeAPI
+import NodeCore
+package import Primitives
+
+// An operator's requests about replicas that may have diverged.
+extension LiveNode {
+    package func checkReplicas() async throws(FileFailure) -> [GroupID] {
+        if let refusal = await loop.read({ $0.refusalOfReplicaCheck }) { throw refusal }
+        loop.post(.checkReplicas)
+        let deadline = clock.now + .seconds(5)
+        while true {
+            let (pending, incomplete) = await loop.read { $0.uncheckedGroups }
+            guard !pending.isEmpty, clock.now < deadline, (try? await Task.sleep(for: .milliseconds(20))) != nil else {
+                return (pending + incomplete).sorted()
+            }
+        }
+    }
+}
