@@ -28,6 +28,7 @@ NOT_UTF8 = base64.b64encode(b"/\xff").decode()
 #: The documented responses and fields that the tour does not produce, and why.
 UNSEEN_RESPONSES = {
     "getHealth 503 text/plain": "needs a node that is starting, stopping or halted",
+    "rebuildReplica 204": "needs a diverged replica; OperatorTests/test_divergence.py has one",
     "getDocument default application/json": "fails only under overload",
     "getHealth default application/json": "needs no token and takes no input",
     "getMetrics default application/json": "needs no token in a local cluster",
@@ -35,6 +36,8 @@ UNSEEN_RESPONSES = {
 }
 UNSEEN_FIELDS = {
     "Certificate.https": "needs HTTPS",
+    "Group.subject": "needs a halted replica",
+    "PartialFault.skew_s": "needs a wrong clock",
     "Members.ca": "needs HTTPS",
     "Status.certificate_expiry_s.https": "needs HTTPS",
     "NFSState.clients": "needs an NFS client",
@@ -51,6 +54,9 @@ def tour_cluster(api, cluster):
         api("GET", f"http://{api.address}{url}")
     wait_for(lambda: api("GET", "/regions").json()["pairs"])
     api("POST", "/gossip/keys/reload")
+    wait_for(lambda: api("GET", "/status").json()["feature_level"] >= 19)
+    api("POST", "/replicas/check")
+    api("POST", "/groups/0/rebuild", expect=409)
     api("POST", "/recovery", content=struct.pack(">I", 1), headers=BINARY)
     api("PUT", "/faults/links", content=(cluster.directory / "links.xdr").read_bytes(), headers=BINARY)
     api("PUT", "/faults/disk")

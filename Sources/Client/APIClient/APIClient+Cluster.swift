@@ -120,6 +120,10 @@ extension APIClient {
         try ReplicaCheckReport(json: try await json(Call(.POST, "/v1/replicas/check", object: "replicas", isRepeatable: true)))
     }
 
+    package func rebuildReplica(of group: GroupID) async throws(FileFailure) {
+        _ = try await exchange(Call(.POST, "/v1/groups/\(group.rawValue)/rebuild", object: "group \(group.rawValue)"))
+    }
+
     /// One step of the recovery from a lost majority. The step and the node's report are in XDR.
     package func recover(_ step: [UInt8]) async throws(FileFailure) -> [UInt8] {
         var call = Call(.POST, "/v1/recovery", object: "recovery", isRepeatable: true)

@@ -33,6 +33,8 @@ package enum Event: Sendable {
     case disk(capacity: UInt64, free: UInt64)
     /// Compares the replicas of every group that this node leads.
     case checkReplicas
+    /// Replaces a diverged replica with an empty one, unless `NodeState.refusalToRebuild` objects.
+    case rebuildReplica(GroupID)
     /// The verdict of the host's `StallDetector` has changed.
     case diskStalled(Bool)
     /// The result of the host's `SyncMeter`: when it changes, and every second while it is not zero.

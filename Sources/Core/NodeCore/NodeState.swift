@@ -94,6 +94,7 @@ package struct NodeState {
                 node.emit(.dropBuffer(attachment.buffer))
             }
         case .recovery(let step): recover(step)
+        case .rebuildReplica(let group): rebuildReplica(group)
         case .checkReplicas: checker.beginRound(&node)
         case .peerConnected(let peer): peerConnected(peer)
         case .peerAccepted(let peer): node.resendCalls(to: peer)

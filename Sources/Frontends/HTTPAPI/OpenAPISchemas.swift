@@ -54,6 +54,7 @@ enum OpenAPISchemas {
             "role": {"type": "string"}, "term": {"type": "integer"}, "leader": {"type": ["integer", "null"]}, "commit_index": {"type": "integer"},
             "applied_index": {"type": "integer"}, "digest": {"type": ["string", "null"]}, "voters": {"type": "array", "items": {"type": "integer"}},
             "learners": {"type": "array", "items": {"type": "integer"}}, "version": {"type": "integer"},
+            "subject": {"type": "string", "description": "the name of a halted replica's file system"},
             "diverged": {"type": "boolean", "description": "the replica has halted because it differs from the others"},
             "halted": {"type": ["string", "null"], "description": "why the replica has halted; null while it runs"}}},
         "Waits": {"type": "object", "properties": {"node": {"type": "integer"}, "waits": {"type": "array", "items": {

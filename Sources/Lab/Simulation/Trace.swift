@@ -79,6 +79,7 @@ extension Event {
         case .diskStalled: 44
         case .diskMeasured: 45
         case .checkReplicas: 46
+        case .rebuildReplica: 47
         }
     }
 

@@ -61,6 +61,8 @@ package protocol NodeService: SessionServer, VolumeUsageService {
     func recover(_ step: [UInt8]) async throws(FileFailure) -> [UInt8]
     /// Compares the replicas of the groups that this node leads. Returns the groups that were not fully compared within a few seconds.
     func checkReplicas() async throws(FileFailure) -> [GroupID]
+    /// Deletes this node's diverged replica of a group, and begins to copy it from the others.
+    func rebuildReplica(of group: GroupID) async throws(FileFailure)
     /// The result of a survey that began at most `maxAge` ago, or of any that is still valid. Begins one if necessary.
     func content(of filesystem: FilesystemID, maxAge: Duration?, within: Duration) async throws(FileFailure) -> ContentHealth
     /// The files of a version, by default the newest, that have the chunks which the last survey did not find.
@@ -88,6 +90,10 @@ extension NodeService {
 
     package func checkReplicas() async throws(FileFailure) -> [GroupID] {
         throw FileFailure(.notSupported, operation: "check", object: "node", cause: "it holds no replicas")
+    }
+
+    package func rebuildReplica(of group: GroupID) async throws(FileFailure) {
+        throw FileFailure(.notSupported, operation: "rebuild", object: "node", cause: "it holds no replicas")
     }
 
     package func content(of filesystem: FilesystemID, maxAge: Duration?, within: Duration) async throws(FileFailure) -> ContentHealth {

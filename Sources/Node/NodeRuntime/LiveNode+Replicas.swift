@@ -18,4 +18,11 @@ extension LiveNode {
             }
         }
     }
+
+    package func rebuildReplica(of group: GroupID) async throws(FileFailure) {
+        if let refusal = await loop.read({ $0.refusalToRebuild(group) }) { throw refusal }
+        logger.notice("rebuilding the replica of {group} from the others", metadata: ["group": "\(group)"])
+        loop.post(.rebuildReplica(group))
+        await loop.read { _ in }
+    }
 }

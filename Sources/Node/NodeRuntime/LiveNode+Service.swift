@@ -276,7 +276,10 @@ extension LiveNode: NodeService {
             id: group.id, filesystem: group.filesystem, role: group.role, term: group.term, leader: group.leader,
             commitIndex: group.commitIndex, appliedIndex: group.appliedIndex, digest: digest, voters: group.voters,
             learners: group.learners, version: group.version)
-        if let halt = group.halt { (status.halted, status.hasDiverged) = ("\(halt); \(halt.advice(node: config.node.name))", halt.hasDiverged) }
+        status.subject = group.subject
+        if let halt = group.halt {
+            (status.halted, status.hasDiverged) = ("\(halt); \(halt.advice(node: config.node.name))", halt.hasDiverged)
+        }
         return status
     }
 }

@@ -15,7 +15,8 @@ package enum HaltedReplicas {
         return findings
     }
 
-    private static func subject(of group: GroupReport) -> String {
+    static func subject(of group: GroupReport) -> String {
+        if let subject = group.subject { return subject }
         if let filesystem = group.filesystem { return "file system \(filesystem)" }
         return group.id.rawValue == 0 ? "catalog" : "group \(group.id.rawValue)"
     }

@@ -132,6 +132,8 @@ package struct GroupReport: Sendable, Hashable, JSONEncodable {
     package var halted: String?
     /// The replica has halted because it differs from the others.
     package var hasDiverged = false
+    /// The name of a halted replica's group, such as "volume 'data'".
+    package var subject: String?
     /// Stored bytes and regular files of the file system, without its history. Reported only on request.
     package var bytes: UInt64?
     package var files: UInt64?
@@ -170,6 +172,7 @@ package struct GroupReport: Sendable, Hashable, JSONEncodable {
             writer.field("version", version.rawValue)
             writer.field("halted", halted)
             writer.field("diverged", hasDiverged)
+            if let subject { writer.field("subject", subject) }
             if let bytes { writer.field("bytes", bytes) }
             if let files { writer.field("files", files) }
         }
@@ -183,7 +186,7 @@ package struct GroupReport: Sendable, Hashable, JSONEncodable {
             digest: json["digest"]?.text.flatMap { Digest(hex: $0) }, voters: try json.nodes("voters"),
             learners: try json.nodes("learners"),
             version: VersionID(try json.unsigned("version")))
-        halted = json["halted"]?.text
+        (halted, subject) = (json["halted"]?.text, json["subject"]?.text)
         if json["diverged"] != nil { hasDiverged = try json.bool("diverged") }
         bytes = json["bytes"]?.uint64
         files = json["files"]?.uint64

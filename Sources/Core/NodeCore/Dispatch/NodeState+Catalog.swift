@@ -83,7 +83,7 @@ extension NodeState {
     /// Brings this node's groups in line with the applied catalog: those that commands have touched since the last call, or all of them if
     /// the individual changes are unknown.
     mutating func catalogApplied(whole isWhole: Bool = false) {
-        guard node.knowsCluster,
+        guard node.knowsCluster, !node.isRebuildingCatalog,
             let touches = node.groups.update(.catalog, { $0.machine.catalog.takeTouches() })
         else { return }
         var isWhole = isWhole || touches.isOverfull
@@ -115,7 +115,7 @@ extension NodeState {
     }
 
     /// Starts, removes or updates this node's replica of one file system.
-    private mutating func follow(_ record: FilesystemRecord) {
+    mutating func follow(_ record: FilesystemRecord) {
         // A halted replica has left Raft, and must not be started again.
         let running = node.raft.contains(record.group) || node.halt(of: record.group) != nil
         let planned = record.isStored && record.plan.contains(node.settings.id)

@@ -1,9 +1,9 @@
 import Catalog
 import Consensus
-import FileAPI
-import Primitives
+package import FileAPI
+package import Primitives
 
-// Halting replicas that cannot be trusted. See docs/internals/cluster.md#replica-checks.
+// Halting replicas that cannot be trusted, and rebuilding them. See docs/internals/cluster.md#replica-checks.
 extension NodeState {
     /// Takes a replica out of its group. Its state no longer changes.
     mutating func haltReplica(_ halt: GroupHalt) {
@@ -34,5 +34,34 @@ extension NodeState {
         guard node.raft.contains(id) else { return }
         if node.supports(.tombstones) { driveRaft(.group(id, .diverged(index: index))) }
         haltReplica(GroupHalt(group: id, index: index, cause: .diverged))
+    }
+
+    package func refusalToRebuild(_ id: GroupID) -> FileFailure? {
+        let object = id == .catalog ? "the catalog" : "group \(id.rawValue)"
+        guard node.halt(of: id)?.hasDiverged == true else {
+            return FileFailure(.conflict, operation: "rebuild", object: object, cause: "this node has no diverged replica of it")
+        }
+        // After a restart, a diverged catalog is not applied, and its level is unknown.
+        guard node.supports(.tombstones) || node.groups[id]?.isHaltRecorded == true else {
+            return node.unsupported(.tombstones, operation: "rebuild", object: object)
+        }
+        return id == .catalog ? nil : node.halt(of: .catalog)?.failure(operation: "rebuild", object: object, node: node.settings.id)
+    }
+
+    /// The empty replica inherits the floor, and so supports no log that lacks what its predecessor has acknowledged. Its higher term
+    /// deposes a leader that still counts on those entries.
+    mutating func rebuildReplica(_ id: GroupID) {
+        guard refusalToRebuild(id) == nil, let group = node.groups[id], let old = group.tombstone, let halt = group.halt else { return }
+        var state = HardState(term: old.term + 1)
+        state.floor = old.floor
+        guard id != .catalog else {
+            node.emit(.removeGroup(id, leaving: state))
+            return haltReplica(GroupHalt(group: id, index: halt.index, cause: .discarded))
+        }
+        guard let record = node.catalog.filesystem(of: id) else { return }
+        for session in node.sessions.keys(where: { $0.group == id }) { closeSession(session) }
+        removeGroup(id, leaving: state)
+        startGroup(record)
+        follow(record)
     }
 }

@@ -35,13 +35,14 @@ extension NodeState {
                 snapshotIndex: 0)
         }
         let raft = node.groupHost.takeInitialState(.catalog, configuration: initialCatalogConfiguration())
+        _ = node.groups.update(.catalog) { $0.lag.isReplaying = raft.hardState.floor != nil }
         addToRaft(.catalog, raft)
         if raft.hardState.divergedAt == nil { catalogApplied(whole: true) }
     }
 
     private mutating func addToRaft(_ id: GroupID, _ restored: RaftRestored) {
         if let index = restored.hardState.divergedAt {
-            _ = node.groups.update(id) { $0.tombstone = restored.tombstone }
+            _ = node.groups.update(id) { ($0.tombstone, $0.isHaltRecorded) = (restored.tombstone, true) }
             return haltReplica(GroupHalt(group: id, index: index, cause: .diverged))
         }
         var out: [MultiRaftEffect] = []

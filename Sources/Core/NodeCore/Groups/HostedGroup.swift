@@ -43,6 +43,8 @@ struct HostedGroup {
     var preferredLeaders: [NodeID] = []
     /// Set when the replica has halted. Raft no longer hosts the group then.
     var halt: GroupHalt?
+    /// The halt was read from the log, so the cluster's feature level allows tombstones.
+    var isHaltRecorded = false
     /// The digest that this replica has last reported for a check.
     var reportedDigest: (index: UInt64, digest: Digest)?
     /// The tombstone that a halted replica would leave.

@@ -27,6 +27,8 @@ package struct NodeView: Sendable {
         package let learners: [NodeID]
         package let version: VersionID
         package let halt: GroupHalt?
+        /// The name of a halted replica's file system.
+        package let subject: String?
     }
     package struct Pair: Sendable {
         package let from: RegionID
@@ -73,7 +75,7 @@ extension NodeState {
                     commitIndex: node.raft.status(id)?.commitIndex ?? group.applied, appliedIndex: group.applied,
                     digest: withDigests ? group.machine.digest : Digest.zero, voters: group.configuration.voters,
                     learners: group.configuration.learners, version: group.machine.files?.namespace.version ?? VersionID(0),
-                    halt: group.halt)
+                    halt: group.halt, subject: group.halt == nil ? nil : node.withRecord(of: id, node.subject))
             },
             regions: node.swim.regionTable.links.map {
                 NodeView.Pair(from: $0.from, to: $0.to, median: $0.median, p90: $0.p90, least: $0.minimum, samples: $0.samples)

@@ -150,8 +150,11 @@ extension NodeServices {
     /// tail of the log is applied only once there is a leader.
     var knowsCatalog: Bool {
         guard raft.leader(of: .catalog) != nil, let last = raft.lastIndex(of: .catalog) else { return false }
-        return groups.with(.catalog) { $0.knowsCluster && $0.applied >= last } ?? false
+        return groups.with(.catalog) { $0.knowsCluster && $0.applied >= last && !$0.lag.isReplaying } ?? false
     }
+
+    /// Whether a rebuilt replica of the catalog is still catching up. Its old plans must not start or delete any replica.
+    var isRebuildingCatalog: Bool { groups.with(.catalog) { $0.lag.isReplaying } ?? false }
 
     /// Whether the group is a volume whose content is on all nodes of a region.
     func isSpread(_ group: GroupID) -> Bool { supports(.spreadContent) && withRecord(of: group) { $0.kind } == .volume }

@@ -50,6 +50,15 @@ extension APIRoutes {
                 access: .admin, givesSchema: "ReplicaCheck"
             ) { _ in .json(ReplicaCheckReport(unchecked: try await service.checkReplicas())) },
             APIRoute(
+                method: .post, path: "/v1/groups/{group}/rebuild", name: "rebuildReplica",
+                about: "Deletes this node's diverged replica of a group, and begins to copy it from the others.", access: .admin,
+                gives: .none, status: 204
+            ) { request in
+                guard let number = UInt64(try request.text("group")) else { throw JSON.invalid("group", "must be a group id") }
+                try await service.rebuildReplica(of: GroupID(number))
+                return Response(status: .noContent)
+            },
+            APIRoute(
                 method: .post, path: "/v1/recovery", name: "recoverGroups",
                 about: "One XDR-encoded step of `atoll node recover` on this node. Returns the positions of its replicas.", access: .admin,
                 takes: .bytes, gives: .bytes

@@ -19,34 +19,7 @@ struct NodeList: AsyncParsableCommand {
         let (nodes, members, faults) = try await Connection.run(cluster, .any, "node list") { connection in
             (try await connection.client.nodes(), try await connection.client.members(), try await connection.client.status().partialFaults)
         }
-        let shown = nodes.filter { all || $0.state != "removed" }
-        func status(_ node: CatalogNodeReport) -> String { members.first { $0.id == node.id }?.status ?? "-" }
-        if output.json {
-            Show.json { writer in
-                writer.object { writer in
-                    writer.key("nodes")
-                    writer.array { writer in
-                        for node in shown {
-                            writer.object {
-                                node.writeFields(to: &$0)
-                                // Null where the node that was asked has not heard of it.
-                                $0.field("seen", members.first { $0.id == node.id }?.status)
-                            }
-                        }
-                    }
-                }
-            }
-            return
-        }
-        var table = Table(">Id", "Node", "Region", "State", "Seen", ">Weight", ">Votes", ">Replicas", "HTTP", "Still holds")
-        for node in shown {
-            table.add(
-                "\(node.id.rawValue)", node.name, node.region.name + (node.zone.map { "/\($0)" } ?? ""), node.state, status(node),
-                "\(node.weight)", "\(node.votes)",
-                "\(node.replicas)", APIAddress.choose(from: node.endpoints, like: "") ?? "-", node.holds ?? "-")
-        }
-        table.show()
-        StatusDisplay.warn(of: faults)
+        NodeListing.show(nodes.filter { all || $0.state != "removed" }, members: members, faults: faults, json: output.json)
     }
 }
 

@@ -11,7 +11,8 @@ struct NodeVerb: AsyncParsableCommand {
               atoll node list
               atoll node drain eu-west-1-1
             """,
-        subcommands: [NodeRun.self, NodeList.self, NodeDrain.self, NodeRemove.self, NodeRecover.self], defaultSubcommand: NodeRun.self)
+        subcommands: [NodeRun.self, NodeList.self, NodeDrain.self, NodeRemove.self, NodeRebuild.self, NodeRecover.self],
+        defaultSubcommand: NodeRun.self)
 }
 
 /// `atoll node --config FILE`; `atoll up` starts the same.
