@@ -216,29 +216,37 @@ tests:
         values: _x10 1x90
       - series: 'atoll_partial_fault{job="atoll", instance="b", kind="cut_link", peer="c"}'
         values: _x10 1x3 stale
+      - series: 'atoll_partial_fault{job="atoll", instance="d", kind="wrong_clock"}'
+        values: _x10 1x90
       - series: 'atoll_partial_fault{job="atoll", instance="d", kind="slow_disk"}'
         values: _x10 1x90
       - series: 'atoll_partial_fault{job="atoll", instance="d", kind="flapping_link", peer="c"}'
         values: _x10 1x90
     alert_rule_test:
-      - {alertname: AtollDiskSlow, eval_time: 14m, exp_alerts: []}
-      - alertname: AtollDiskSlow
-        eval_time: 16m
-        exp_alerts:
-          - exp_labels: {severity: warning, job: atoll, instance: d, kind: slow_disk}
-            exp_annotations: {summary: "The disk of d is much slower than those of other nodes."}
-      - {alertname: AtollLinkFlapping, eval_time: 14m, exp_alerts: []}
-      - alertname: AtollLinkFlapping
-        eval_time: 16m
-        exp_alerts:
-          - exp_labels: {severity: warning, job: atoll, instance: d, kind: flapping_link, peer: c}
-            exp_annotations: {summary: "d keeps losing its connection to c."}
       - {alertname: AtollDiskStalled, eval_time: 10m, exp_alerts: []}
       - alertname: AtollDiskStalled
         eval_time: 12m
         exp_alerts:
           - exp_labels: {severity: critical, job: atoll, instance: a, kind: stalled_disk}
             exp_annotations: {summary: "The disk of a is stalled."}
+      - {alertname: AtollDiskSlow, eval_time: 14m, exp_alerts: []}
+      - alertname: AtollDiskSlow
+        eval_time: 16m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: atoll, instance: d, kind: slow_disk}
+            exp_annotations: {summary: "The disk of d is much slower than those of other nodes."}
+      - {alertname: AtollClockWrong, eval_time: 14m, exp_alerts: []}
+      - alertname: AtollClockWrong
+        eval_time: 16m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: atoll, instance: d, kind: wrong_clock}
+            exp_annotations: {summary: "The clock of d differs from those of other nodes."}
+      - {alertname: AtollLinkFlapping, eval_time: 14m, exp_alerts: []}
+      - alertname: AtollLinkFlapping
+        eval_time: 16m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: atoll, instance: d, kind: flapping_link, peer: c}
+            exp_annotations: {summary: "d keeps losing its connection to c."}
       - {alertname: AtollLinkCut, eval_time: 14m, exp_alerts: []}
       - alertname: AtollLinkCut
         eval_time: 16m

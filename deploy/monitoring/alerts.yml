@@ -129,6 +129,14 @@ groups:
         annotations:
           summary: "The disk of {{ $labels.instance }} is much slower than those of other nodes."
 
+      - alert: AtollClockWrong
+        expr: atoll_partial_fault{kind="wrong_clock"} == 1
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The clock of {{ $labels.instance }} differs from those of other nodes."
+
       - alert: AtollLinkFlapping
         expr: atoll_partial_fault{kind="flapping_link"} == 1
         for: 5m

@@ -6,6 +6,7 @@ package struct PartialFault: Hashable, Sendable {
         case slowDisk = "slow_disk"
         case cutLink = "cut_link"
         case flappingLink = "flapping_link"
+        case wrongClock = "wrong_clock"
     }
 
     package let kind: Kind
@@ -14,6 +15,8 @@ package struct PartialFault: Hashable, Sendable {
     /// For a link: the node at its other end, and the one through which messages go instead.
     package let peer: String?
     package let relay: String?
+    /// How far a wrong clock is ahead; negative if it is behind.
+    package var skewSeconds: Int64?
 
     package init(kind: Kind, node: String, peer: String? = nil, relay: String? = nil) {
         (self.kind, self.node, self.peer, self.relay) = (kind, node, peer, relay)
@@ -26,6 +29,8 @@ package struct PartialFault: Hashable, Sendable {
         switch kind {
         case .stalledDisk: "the disk of \(node) is stalled"
         case .slowDisk: "the disk of \(node) is much slower than those of other nodes"
+        case .wrongClock:
+            "the clock of \(node) is \(skewSeconds?.magnitude ?? 0) s \(skewSeconds ?? 0 < 0 ? "behind" : "ahead of") those of other nodes"
         case .cutLink: "\(node) cannot connect to \(peer ?? "a peer")" + (relay.map { ", and relays through \($0)" } ?? "")
         case .flappingLink:
             "\(node) keeps losing its connection to \(peer ?? "a peer")" + (relay.map { ", and relays through \($0)" } ?? "")
@@ -36,6 +41,7 @@ package struct PartialFault: Hashable, Sendable {
         switch kind {
         case .stalledDisk: "check that disk; the node resumes when it recovers"
         case .slowDisk: "check or replace that disk; writes avoid the node where they can"
+        case .wrongClock: "synchronize the clocks with NTP; until then the node uses the time of the others"
         case .cutLink: "check the network between them, the peer port's firewall rules, and both nodes' logs"
         case .flappingLink: "check the network between them, and whether either machine pauses"
         }

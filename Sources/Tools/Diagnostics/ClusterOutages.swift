@@ -26,7 +26,9 @@ package enum ClusterOutages {
     static func describePartialFaults(_ rows: [StatusRows.Row]) -> [(first: PartialFault, text: String)] {
         func region(_ name: String?) -> String { rows.first { $0.node.name == name }?.node.region ?? name ?? "" }
         let alike = Dictionary(grouping: partialFaults(rows)) { fault -> [String] in
-            fault.peer != nil ? [fault.kind.rawValue, region(fault.node), region(fault.peer), "\(fault.relay == nil)"] : [fault.node]
+            fault.peer != nil
+                ? [fault.kind.rawValue, region(fault.node), region(fault.peer), "\(fault.relay == nil)"]
+                : [fault.kind.rawValue, fault.node]
         }
         return alike.values.sorted { $0[0].condition < $1[0].condition }.map { faults in
             let first = faults[0]

@@ -20,7 +20,7 @@ struct GroupExamination {
         let unavailable = Set(outages.map(\.group))
         var out = HaltedReplicas.findings(rows) + outages.map { Finding(.wrong, $0.subject, "\($0.condition); \($0.advice)") }
         out += ClusterOutages.describePartialFaults(rows).map { fault, text in
-            Finding(fault.isCritical ? .wrong : .doubtful, fault.peer == nil ? "disk" : "link", text)
+            Finding(fault.isCritical ? .wrong : .doubtful, fault.kind == .wrongClock ? "clock" : fault.peer == nil ? "disk" : "link", text)
         }
         guard !replicas.isEmpty else { return out + [Finding(.wrong, "groups", "cannot check Raft groups: no node reports any")] }
 

@@ -30,6 +30,7 @@ extension PartialFault: JSONEncodable {
             $0.field("node", node)
             $0.field("peer", peer)
             $0.field("relay", relay)
+            if let skewSeconds { $0.field("skew_s", Int(skewSeconds)) }
             $0.field("condition", condition)
             $0.field("advice", advice)
         }
@@ -39,6 +40,7 @@ extension PartialFault: JSONEncodable {
     package init?(json: JSON) {
         guard let kind = json["kind"]?.text.flatMap(Kind.init), let node = json["node"]?.text else { return nil }
         self.init(kind: kind, node: node, peer: json["peer"]?.text, relay: json["relay"]?.text)
+        skewSeconds = json["skew_s"]?.int64
     }
 }
 

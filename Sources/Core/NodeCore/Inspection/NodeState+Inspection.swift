@@ -22,7 +22,7 @@ extension NodeState {
 
     package var uncheckedGroups: (pending: [GroupID], incomplete: [GroupID]) { checker.uncheckedGroups(node) }
 
-    package var partialFaults: [PartialFault] { node.partialFaults(for: nil) }
+    package var partialFaults: [PartialFault] { node.partialFaults(for: nil) + node.clockFaults }
     package var timeline: [TimelineEntry] { node.timeline.entries }
     package var corruptionMark: UInt64 { surveyor.corruptionMark(node) }
     package var lastCollection: CollectionOutcome? { maintenance.lastCollection }

@@ -1,4 +1,5 @@
 import Catalog
+import FileAPI
 import Membership
 import Primitives
 
@@ -11,6 +12,13 @@ extension NodeServices {
     /// False from the start until a peer has answered. A leader lets nothing expire meanwhile.
     var hasCheckedClock: Bool {
         clock.hasAnswer || !directory.contains(where: { $0.key != settings.id && $0.value.state != .removed })
+    }
+
+    var clockFaults: [PartialFault] {
+        guard let skew = clock.skewSeconds else { return [] }
+        var fault = PartialFault(kind: .wrongClock, node: nodeName(settings.id))
+        fault.skewSeconds = skew
+        return [fault]
     }
 
     /// Runs every second, and with `connected` when a connection opens: an earlier query to that peer may have been dropped.
