@@ -61,6 +61,10 @@ enum ReplicaFreshness {
         _ volume: FilesystemID, _ options: SessionOptions, _ node: inout NodeServices, _ progress: inout RequestProgress
     ) throws(Interrupt) {
         guard let group = node.group(of: volume), node.groups.contains(group) else { return }
+        // Readers may have seen everything that was committed before the node restarted.
+        if node.raft.contains(group), let restored = node.groups.with(group, { $0.lag.restoredCommit }) {
+            try node.waitApplied(group, restored, Step(.applied, 2), &progress)
+        }
         // The replica of a new clone looks unfinished until it has caught up.
         let wantsLatest =
             options.catchesUp || node.groups.with(group) { $0.version } == VersionID(0) || !betterNeighbours(for: volume, node).isEmpty
@@ -86,14 +90,16 @@ enum ReplicaFreshness {
         node.isLeaving(group) && node.groups.with(group) { $0.lag.reports.isEmpty } == true
     }
 
-    /// Whether a session can begin without a leader: the replica is not new, and does not look empty only because it lags.
+    /// Whether a session can begin without a leader: the replica is not new, has replayed its log, and does not look empty only because
+    /// it lags.
     static func servesWithoutLeader(_ group: GroupID, _ node: NodeServices) -> Bool {
         let seemsEmpty = node.groups.with(group) { hosted in
             hosted.version == VersionID(0)
                 && (hosted.applied < max(1, node.raft.lastIndex(of: group) ?? 0)
                     || hosted.lag.reports.values.contains { $0.applied > VersionID(0) })
         }
-        return seemsEmpty == false && !isNewReplica(of: group, node) || node.settings.mutant == .newReplicaServed
+        let hasReplayed = node.groups.with(group) { $0.applied >= $0.lag.restoredCommit } == true
+        return seemsEmpty == false && hasReplayed && !isNewReplica(of: group, node) || node.settings.mutant == .newReplicaServed
     }
 
     /// The version that a session would begin with if no leader answered; nil if it would be refused.
