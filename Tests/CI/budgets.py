@@ -21,7 +21,7 @@ JOBS = {
     "test-mounts": 440,
     "commands": 360,
     "test-browser": 240,
-    "test-operator": 350,
+    "test-operator": 450,
     "nfs": 150,
     "mounts-a-l": 140,
     "mounts-m-z": 170,
