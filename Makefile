@@ -206,13 +206,15 @@ test-s3: python-environment
 	./Tests/S3Tests/tools.sh $(SCRATCH)/s3-tools
 	S3_TOOLS=$(abspath $(SCRATCH))/s3-tools $(PYTEST) Tests/S3Tests $(PYTEST_ARGS)
 
-# Rolling upgrades under writes: from the first release, and from the previous one with its mounts connected.
-# Builds those releases unless OLD_ATOLL and PREVIOUS_ATOLL name their programs.
-test-upgrade: $(if $(and $(OLD_ATOLL),$(PREVIOUS_ATOLL)),,toolchain) python-environment
+# Rolling upgrades under writes: from the first release, from a later one with its mounts connected, and from the latest during a move.
+# Builds those releases unless OLD_ATOLL, PREVIOUS_ATOLL and RELEASED_ATOLL name their programs.
+test-upgrade: $(if $(and $(OLD_ATOLL),$(PREVIOUS_ATOLL),$(RELEASED_ATOLL)),,toolchain) python-environment
 	old=$(or $(OLD_ATOLL),$$(./Tests/CI/build-old-release.sh 308976d $(SCRATCH)/first-release)) && \
 	    OLD_ATOLL=$$old $(PYTEST) --capture no Tests/OperatorTests/rolling_upgrade.py Tests/OperatorTests/spread_upgrade.py
 	previous=$(or $(PREVIOUS_ATOLL),$$(./Tests/CI/build-old-release.sh 25298706 $(SCRATCH)/previous-release)) && \
 	    PREVIOUS_ATOLL=$$previous $(PYTEST) --capture no Tests/OperatorTests/mounted_upgrade.py
+	released=$(or $(RELEASED_ATOLL),$$(./Tests/CI/build-old-release.sh 3f1ecfda $(SCRATCH)/latest-release)) && \
+	    RELEASED_ATOLL=$$released $(PYTEST) --capture no Tests/OperatorTests/moving_upgrade.py
 
 python-environment:
 	./Tests/CI/python-environment.sh $(SCRATCH)/sdk
@@ -344,4 +346,4 @@ clean:
 	[ ! -d $(SCRATCH)/kubernetes ] || ./Tests/Kubernetes/cluster/down.sh $(SCRATCH)/kubernetes
 	rm -rf $(SCRATCH)/debug $(SCRATCH)/release $(SCRATCH)/fuzz $(SCRATCH)/sdk $(SCRATCH)/client \
 	    $(SCRATCH)/test-logs $(SCRATCH)/dist-roots $(SCRATCH)/container-tools $(SCRATCH)/first-release $(SCRATCH)/promtool \
-	    $(SCRATCH)/previous-release $(SCRATCH)/s3-tools $(SCRATCH)/kubernetes dist
+	    $(SCRATCH)/previous-release $(SCRATCH)/latest-release $(SCRATCH)/s3-tools $(SCRATCH)/kubernetes dist
