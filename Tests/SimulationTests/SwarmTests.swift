@@ -190,7 +190,7 @@ import Testing
     @Test func mostWorldsRunAtTheNewestLevel() {
         let levels = (1...600 as ClosedRange<UInt64>).map { Scenario.swarm(Self.map, seed: $0).options.firstLevel }
         #expect(levels.count { $0 == .newest } > 450)
-        #expect(Set(levels.map(\.rawValue)) == [4, 6, 10, FeatureLevel.newest.rawValue])
+        #expect(Set(levels.map(\.rawValue)) == [4, 6, 10, 18, FeatureLevel.newest.rawValue])
     }
 
     @Test func theSameSeedGivesTheSameTrace() {

@@ -7,7 +7,7 @@ import Primitives
 /// from any loss, and it may lose data as long as the cluster reports that.
 struct SwarmFeatures {
     /// The feature levels of the released versions.
-    private static let releasedLevels = [4, 6, 10].map { FeatureLevel($0) }
+    private static let releasedLevels = [4, 6, 10, 18].map { FeatureLevel($0) }
 
     let seed: UInt64
 

@@ -30,6 +30,7 @@ final class Host {
     var space: DiskSpace?
     var ledger = ReplicaLedger()
     var stallDetector = StallDetector()
+    var syncMeter = SyncMeter()
 
     /// The operator has shut it down for good.
     var isRetired = false
@@ -107,6 +108,7 @@ final class Host {
     /// All that a process has in memory.
     func forget() {
         stallDetector = StallDetector()
+        syncMeter = SyncMeter()
         space?.requestReport()
         timers = TimerTable()
         touched = [:]

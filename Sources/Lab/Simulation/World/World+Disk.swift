@@ -17,9 +17,16 @@ extension World {
 
     /// The watchdog's tick. A probe is pending if the disk stalls, or if it is so slow that a sync outlasts the next second.
     mutating func probeDisk(_ node: Int) {
+        measureDisk(node)
         let isPending = hosts[node].disk.stalledUntil > now || hosts[node].disk.slowUntil > now + 1_000_000_000
         guard mutant != .stallsIgnored, hosts[node].stallDetector.tick(isProbePending: isPending, hasLogAdvanced: false) else { return }
         handle(.diskStalled(hosts[node].stallDetector.isStalled), on: node)
+    }
+
+    private mutating func measureDisk(_ node: Int) {
+        let before = hosts[node].syncMeter.time
+        hosts[node].syncMeter.addProbe(milliseconds: options.disk.syncMicroseconds.upperBound * hosts[node].disk.slowness / 1_000)
+        if hosts[node].syncMeter.time != before { handle(.diskMeasured(hosts[node].syncMeter.time), on: node) }
     }
 
     // MARK: The log
