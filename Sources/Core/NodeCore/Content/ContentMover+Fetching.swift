@@ -48,7 +48,7 @@ extension ContentMover {
     ) throws(Interrupt) {
         let place = Step(.fetch, number, attempt: attempt)
         if !progress.hasBegun(place) {
-            guard node.scope(of: group).mayHold(node.settings.region) else { throw .failure(node.refusalOfRegion(group, "read")) }
+            try requireRegion(of: group, node)
             if attempt == 0, !isBackground || number == 0 {
                 try awaitGateways(chunks, of: group, number: number, isBackground: isBackground, &node, &progress)
             }
@@ -69,10 +69,16 @@ extension ContentMover {
         }
     }
 
+    private func requireRegion(of group: GroupID, _ node: NodeServices) throws(Interrupt) {
+        guard node.scope(of: group).mayHold(node.settings.region) else { throw .failure(node.refusalOfRegion(group, "read")) }
+    }
+
     private mutating func fetch(
         _ chunks: [ChunkReference], of group: GroupID, _ place: Step, mayCache: Bool, prefersRelay: Bool, isBackground: Bool,
         _ node: inout NodeServices, _ progress: inout RequestProgress
     ) throws(Interrupt) {
+        // The region may have been excluded while the request waited for a gateway or a relay.
+        if !progress.hasBegun(place) { try requireRegion(of: group, node) }
         _ = try node.step(place, &progress) { node, token in
             let wants = self.wants(chunks, of: group, mayCache: mayCache, prefersRelay: prefersRelay, isBackground: isBackground, node)
             // The calling request is running, so a fetch that ends immediately is resolved after this run.
