@@ -69,7 +69,12 @@ import Testing
         let open = try await open().handle
         file.state.withLock { $0.lateReads = 5 }
         #expect(try await read(open, 1_000_003, 100) == Array(bytes[1_000_003..<1_000_103]))
+    }
+
+    @Test func aReadWhoseHandleIsAlwaysClosedFails() async throws {
+        // Before the open, so that no readahead can have cached the bytes.
         file.state.withLock { $0.lateReads = .max }
+        let open = try await open().handle
         await #expect(throws: FileFailure.self) { try await read(open, 4_000_003, 100) }
     }
 
