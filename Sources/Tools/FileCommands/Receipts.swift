@@ -6,7 +6,7 @@ import Primitives
 package enum Receipts {
     /// In one line, and one more for each conflict.
     static func show(_ receipt: CommitReceipt) {
-        let regions = receipt.completeRegions.map(\.name).joined(separator: ", ")
+        let regions = receipt.completeRegions.isEmpty ? "no region yet" : receipt.completeRegions.map(\.name).joined(separator: ", ")
         if receipt.changes == 0 {
             Terminal.line("Nothing to commit; the newest version is \(receipt.version).")
         } else {

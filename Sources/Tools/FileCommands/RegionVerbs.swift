@@ -23,6 +23,7 @@ extension FilesystemVerb {
                         of: found.id, replicateTo: replicateTo, onDemand: onDemand, home: home, force: force)
                 }
                 if waits, report.isChanging { Terminal.error("Waiting for the content to move. Ctrl-C stops waiting; the move continues.") }
+                let wanted = report.regions.filter { $0.role != "leaving" }.map(\.name)
                 var polls = 0
                 while waits, report.isChanging {
                     polls += 1
@@ -37,6 +38,10 @@ extension FilesystemVerb {
                             operation, "'\(found.label)'", "its content is still moving", hint: "the move continues; see `atoll doctor`")
                     }
                     report = try await client.regions(of: found.id)
+                }
+                if waits, replicateTo != nil, !wanted.allSatisfy(report.regions.map(\.name).contains) {
+                    throw CommandFailure(
+                        operation, "'\(found.label)'", "its regions were changed again meanwhile", hint: "see `atoll volume regions`")
                 }
                 let excluded = earlier.filter { name in !report.regions.contains { $0.name == name && $0.role != "leaving" } }
                 // The move has read the remaining copies, and may have found losses that no earlier survey knew.
