@@ -75,6 +75,19 @@ import Testing
         #expect(cluster.catalog.lastDestruction(of: .nfs, named: "data", in: .main)?.hasSuffix("a disk ran low") == true)
     }
 
+    @Test(arguments: [false, true]) func aNodeThatJoinsWithALowDiskLeavesTheTrash(joinsFirst: Bool) throws {
+        let (id, _) = try start(.volume)
+        if !joinsFirst { _ = try cluster.change(.trashFilesystem(id), on: 0).get() }
+        cluster.run(for: .seconds(5))
+        let node = cluster.join("eu")
+        for tick in 1...100 { cluster.post(.disk(capacity: 1 << 30, free: 50 << 20), to: node, after: .milliseconds(tick * 50)) }
+        cluster.run(for: .seconds(30))
+        if joinsFirst { _ = try cluster.change(.trashFilesystem(id), on: 0).get() }
+        cluster.run(for: .seconds(120))
+        #expect(cluster.catalog.trash.map(\.id) == [id])
+        #expect(cluster.hosts[node].state.partialFaults.map(\.kind) == [.lowDisk])
+    }
+
     @Test func aLockCanBeReleasedInTheTrash() throws {
         let (id, session) = try start(.nfs)
         let (handle, _) = try cluster.openFile("file", .write, session, on: 0)

@@ -61,7 +61,7 @@ def test_a_move_does_not_fill_a_small_region(tmp_path):
             assert world.json("volume", "regions", "big")["replicate_to"] == ["large"]
 
             world.cli(*change, "--force")
-            wait_for(lambda: found_on(world.nodes[2], {b"a change of regions is paused"}))
+            wait_for(lambda: found_on(world.nodes[2], {b"a move to this node is paused"}))
             waited = world.cli("volume", "regions", "big", "--wait", "--timeout", 4, check=False)
             assert waited.returncode == 1 and "content is still moving" in waited.stderr, waited
             small("PUT", f"{local}/files/f", content=os.urandom(2 * MIB))

@@ -4,6 +4,7 @@ package struct PartialFault: Hashable, Sendable {
     package enum Kind: String, CaseIterable, Sendable {
         case stalledDisk = "stalled_disk"
         case slowDisk = "slow_disk"
+        case lowDisk = "low_disk"
         case cutLink = "cut_link"
         case flappingLink = "flapping_link"
         case wrongClock = "wrong_clock"
@@ -29,6 +30,7 @@ package struct PartialFault: Hashable, Sendable {
         switch kind {
         case .stalledDisk: "the disk of \(node) is stalled"
         case .slowDisk: "the disk of \(node) is much slower than those of other nodes"
+        case .lowDisk: "the disk of \(node) is too full for its share of the content, which holds up moves, drains and repairs"
         case .wrongClock:
             "the clock of \(node) is \(skewSeconds?.magnitude ?? 0) s \(skewSeconds ?? 0 < 0 ? "behind" : "ahead of") those of other nodes"
         case .cutLink: "\(node) cannot connect to \(peer ?? "a peer")" + (relay.map { ", and relays through \($0)" } ?? "")
@@ -41,7 +43,8 @@ package struct PartialFault: Hashable, Sendable {
         switch kind {
         case .stalledDisk: "check that disk; the node resumes when it recovers"
         case .slowDisk: "check or replace that disk; writes avoid the node where they can"
-        case .wrongClock: "synchronize the clocks with NTP; until then the node uses the time of the others"
+        case .lowDisk: "enlarge that disk, or drain the node"
+        case .wrongClock: "synchronize the clocks with NTP; nothing expires early, but certificates may be refused"
         case .cutLink: "check the network between them, the peer port's firewall rules, and both nodes' logs"
         case .flappingLink: "check the network between them, and whether either machine pauses"
         }

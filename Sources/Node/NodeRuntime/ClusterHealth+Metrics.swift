@@ -64,7 +64,7 @@ extension [PartialFault] {
         prefix(100).map {
             NodeStatus.Metric(
                 name: "atoll_partial_fault",
-                help: "1 for this node's stalled or slow disk, its wrong clock, and each cut or flapping link.",
+                help: "1 for this node's stalled, slow or low disk, its wrong clock, and each cut or flapping link.",
                 kind: .gauge, labels: [("kind", $0.kind.rawValue), ("peer", $0.peer ?? "")], value: 1)
         }
     }

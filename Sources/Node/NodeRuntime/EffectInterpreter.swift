@@ -204,8 +204,8 @@ final class EffectInterpreter: Sendable {
                 ])
         case .movePaused(let name):
             logger.warning(
-                "a change of regions is paused: the disk is nearly full",
-                metadata: ["volume": "\(name)", "hint": "add a node to this region, free some space, or change the regions back"])
+                "a move to this node is paused: the disk is nearly full",
+                metadata: ["volume": "\(name)", "hint": "free some space, drain this node, or add another to its region"])
         case .emptyingTrash(let names, let count, let reason):
             logger.warning(
                 "destroying deleted file systems",

@@ -1,4 +1,5 @@
 import Catalog
+import FileAPI
 import Membership
 import Placement
 import Primitives
@@ -8,6 +9,12 @@ extension NodeServices {
     private static var stalledLabel: MemberLabel { MemberLabel("disk", "stalled") }
 
     var diskLabels: [MemberLabel] { (isDiskStalled ? [Self.stalledLabel] : []) + slowDisks.labels(of: settings.id) }
+
+    /// A move retries at least every five minutes.
+    var spaceFaults: [PartialFault] {
+        guard let moveRefusedAt, now < moveRefusedAt + .seconds(330), !catalog.unsettled.isEmpty else { return [] }
+        return [PartialFault(kind: .lowDisk, node: nodeName(settings.id))]
+    }
 
     func isSlow(_ peer: NodeID) -> Bool { slowDisks.nodes.contains(peer) }
 

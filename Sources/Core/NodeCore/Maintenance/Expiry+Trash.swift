@@ -13,8 +13,10 @@ extension Expiry {
         let (trash, time) = (node.catalog.trash, node.wallTime)
         let now = node.now
         if node.knowsCatalog, node.hasCheckedClock { node.clock.trashTimers.follow(trash.compactMap(\.deletion), time: time, now: now) }
+        let isLow = isDiskLow(node)
+        if !isLow, node.swim.member(node.settings.id)?.facts.capacityBytes ?? 0 > 0 { node.hasHadFreeSpace = true }
         guard !trash.isEmpty else { return }
-        if Self.isDiskLow(node) { empty(trash.filter({ storesContent(of: $0, node) }), .lowDisk, &node) }
+        if isLow { empty(trash.filter({ takesSpace($0, node) }), .lowDisk, &node) }
         empty(beyondFileLimit(trash, filesLeft: filesLeft, node), .fileLimit, &node)
         guard node.groups.with(.catalog, { $0.isLeader }) == true else { return }
         let timers = node.clock.trashTimers
@@ -26,6 +28,15 @@ extension Expiry {
     private static func isDiskLow(_ node: NodeServices) -> Bool {
         guard !node.settings.hasBucket, let disk = node.swim.member(node.settings.id)?.facts else { return false }
         return disk.freeBytes < min(disk.capacityBytes / 10, lowDiskBytes)
+    }
+
+    /// A disk that has been low since the node started may have refused all content. It counts only for a file system that had settled
+    /// on the node before its deletion, so that adding a node destroys nothing.
+    private static func takesSpace(_ record: FilesystemRecord, _ node: NodeServices) -> Bool {
+        guard storesContent(of: record, node) else { return false }
+        guard !node.hasHadFreeSpace else { return true }
+        guard let joined = node.directory[node.settings.id]?.joined, let deletion = record.deletion else { return false }
+        return joined <= deletion.at && !node.catalog.isUnsettled(record)
     }
 
     /// Whether this node would empty the trash if its disk ran low.

@@ -32,6 +32,10 @@ struct NodeServices {
     var stalledNodes: [NodeID] = []
     var isDiskStalled: Bool { stalledNodes.contains(settings.id) }
     var slowDisks = SlowDisks()
+    /// The disk has not been low at some time since the node started.
+    var hasHadFreeSpace = false
+    /// When this node last refused the chunks of a move for lack of space.
+    var moveRefusedAt: Instant?
 
     var raft: MultiRaft
     var groups = OrderedTable<GroupID, HostedGroup>()
