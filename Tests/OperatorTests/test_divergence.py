@@ -48,7 +48,7 @@ def groups(world, node):
 
 
 def start(world, nodes):
-    """Does not wait for /healthz, which fails while a replica is halted."""
+    """Waits for the replicas, whether they run or have halted."""
     for node in nodes:
         node.start()
     wait_for(lambda: all(groups(world, node) for node in nodes), DEADLINE)

@@ -1,3 +1,4 @@
+internal import APISchema
 internal import HTTPTypes
 internal import HummingbirdCore
 internal import NodeAPI
@@ -12,12 +13,14 @@ struct MonitoringRoutes: Sendable {
         return [
             APIRoute(
                 method: .get, path: "/healthz", name: "getHealth",
-                about: "200 while the node is ready, 503 otherwise. The body is one word.",
+                about: "200 while the node is ready or only has diverged replicas, 503 otherwise. The body is one word.",
                 access: .open, gives: .text, otherStatuses: [(.serviceUnavailable, .text)]
             ) { _ in
-                let state = await service.status().state
-                var response = Response.text(state + "\n")
-                if state != "ready" { response.status = .serviceUnavailable }
+                let status = await service.status()
+                var response = Response.text(status.state + "\n")
+                // A restart does not repair a diverged replica, and its rebuild needs a running node.
+                let awaitsRebuild = status.state == "halted" && status.groups.allSatisfy { $0.halted == nil || $0.hasDiverged }
+                if status.state != "ready", !awaitsRebuild { response.status = .serviceUnavailable }
                 return response
             },
             APIRoute(
