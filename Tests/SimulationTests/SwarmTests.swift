@@ -187,6 +187,11 @@ import Testing
         }
     }
 
+    /// In the first two, a restarted replica replays its log in small batches. In the third, a read waits for a relay during a move.
+    @Test(arguments: [174, 637, 3_724] as [UInt64]) func worldsThatHaveFoundBugsStayClean(seed: UInt64) {
+        #expect(Simulation.run(.swarm(Self.map, seed: seed), seed: seed, storage: NodeStorage.maker()).violations == [])
+    }
+
     @Test func mostWorldsRunAtTheNewestLevel() {
         let levels = (1...600 as ClosedRange<UInt64>).map { Scenario.swarm(Self.map, seed: $0).options.firstLevel }
         #expect(levels.count { $0 == .newest } > 450)
