@@ -85,6 +85,17 @@ import Testing
         #expect(cluster.hosts[0].state.uncheckedGroups.incomplete == [record.group])
     }
 
+    @Test func twoReplicasThatDifferAreUndecidedUntilTheThirdAnswers() throws {
+        let record = try start()
+        try diverge(record.group, on: 2)
+        cluster.run(for: .seconds(3))
+        cluster.fail(1)
+        cluster.run(for: .seconds(330))
+        #expect(cluster.hosts[0].state.undecidedGroups == [record.group] && halted(record.group).isEmpty)
+        cluster.restart(1)
+        #expect(cluster.run(for: .seconds(60)) { halted(record.group) == [2] && cluster.hosts[0].state.undecidedGroups.isEmpty })
+    }
+
     @Test func aDivergedCatalogIsRebuiltByARestart() throws {
         let record = try start()
         _ = try cluster.change(.renameFilesystem(.id(record.id), to: "renamed"), on: 0).get()

@@ -59,8 +59,8 @@ package protocol NodeService: SessionServer, VolumeUsageService {
     func stallDisk(_ isStalled: Bool) async throws(FileFailure)
     /// Performs a `NodeCore.RecoveryStep`, and returns the node's `RecoveryReport`. Both are in XDR.
     func recover(_ step: [UInt8]) async throws(FileFailure) -> [UInt8]
-    /// Compares the replicas of the groups that this node leads. Returns the groups that were not fully compared within a few seconds.
-    func checkReplicas() async throws(FileFailure) -> [GroupID]
+    /// Compares the replicas of the groups that this node leads. It returns within a few seconds.
+    func checkReplicas() async throws(FileFailure) -> ReplicaCheckReport
     /// Deletes this node's diverged replica of a group, and begins to copy it from the others.
     func rebuildReplica(of group: GroupID) async throws(FileFailure)
     /// The result of a survey that began at most `maxAge` ago, or of any that is still valid. Begins one if necessary.
@@ -88,7 +88,7 @@ extension NodeService {
         throw FileFailure(.notSupported, operation: "recover", object: "node", cause: "it holds no replicas")
     }
 
-    package func checkReplicas() async throws(FileFailure) -> [GroupID] {
+    package func checkReplicas() async throws(FileFailure) -> ReplicaCheckReport {
         throw FileFailure(.notSupported, operation: "check", object: "node", cause: "it holds no replicas")
     }
 

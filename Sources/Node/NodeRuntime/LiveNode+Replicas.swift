@@ -1,3 +1,4 @@
+package import APISchema
 import Catalog
 package import FileAPI
 import Logging
@@ -7,14 +8,14 @@ package import Primitives
 
 // An operator's requests about replicas that may have diverged.
 extension LiveNode {
-    package func checkReplicas() async throws(FileFailure) -> [GroupID] {
+    package func checkReplicas() async throws(FileFailure) -> ReplicaCheckReport {
         if let refusal = await loop.read({ $0.refusalOfReplicaCheck }) { throw refusal }
         loop.post(.checkReplicas)
         let deadline = clock.now + .seconds(5)
         while true {
             let (pending, incomplete) = await loop.read { $0.uncheckedGroups }
             guard !pending.isEmpty, clock.now < deadline, (try? await Task.sleep(for: .milliseconds(20))) != nil else {
-                return (pending + incomplete).sorted()
+                return ReplicaCheckReport(unchecked: (pending + incomplete).sorted(), undecided: await loop.read { $0.undecidedGroups })
             }
         }
     }

@@ -48,7 +48,7 @@ extension NodeState {
         case .checkReplicas(let check):
             let result = progress.background.check
             if let digest = result.digest { acceptVerdict(digest, at: check.index, of: check.group) }
-            checker.finish(check.group, isComplete: result.isComplete, &node)
+            checker.finish(check.group, result, &node)
         case .confirmReplicas: maintenance.finishConfirmation(pinned: pinnedChunks(), &node)
         case .awaitChunks(let group, let version, let chunks): ProgressReporter.finishAwaitChunks(group, version, chunks, failure, &node)
         case .bring(let group, let peer, let chunks):

@@ -20,9 +20,10 @@ extension NodeState {
         node.supports(.replicaChecks) ? nil : node.unsupported(.replicaChecks, operation: "check", object: "replicas")
     }
 
+    package var undecidedGroups: [GroupID] { checker.undecidedGroups }
     package var uncheckedGroups: (pending: [GroupID], incomplete: [GroupID]) { checker.uncheckedGroups(node) }
 
-    package var partialFaults: [PartialFault] { node.partialFaults(for: nil) + node.clockFaults }
+    package var partialFaults: [PartialFault] { node.partialFaults(for: nil) + node.spaceFaults + node.clockFaults }
     package var timeline: [TimelineEntry] { node.timeline.entries }
     package var corruptionMark: UInt64 { surveyor.corruptionMark(node) }
     package var lastCollection: CollectionOutcome? { maintenance.lastCollection }

@@ -12,6 +12,8 @@ struct ReplicaCheck {
         var digest: Digest?
         /// Whether every member has answered.
         var isComplete = false
+        /// The replicas differ, and too few voters have answered to say which are right.
+        var isUndecided = false
     }
 
     /// How long a replica may take to reach the index.
@@ -60,6 +62,7 @@ struct ReplicaCheck {
             }
         }
         progress.background.check = Result(digest: agreed, isComplete: digests.count == members.count && !isWaiting)
+        progress.background.check.isUndecided = agreed == nil && Set(digests.map(\.digest)).count > 1
         if isWaiting { throw .waiting }
     }
 }

@@ -16,13 +16,15 @@ struct ReplicaChecker {
     private var queued = OrderedTable<GroupID, Void>()
     private var running: [GroupID] = []
     /// The groups whose last check has missed a replica.
-    private var incomplete = OrderedTable<GroupID, Void>()
+    private var incomplete = OrderedTable<GroupID, ReplicaCheck.Result>()
 
     /// The groups that are led here, and whose last check is unfinished or has missed a replica.
     func uncheckedGroups(_ node: NodeServices) -> (pending: [GroupID], incomplete: [GroupID]) {
         let pending = Set(queued.keys + running)
         return (pending.sorted(), incomplete.keys.filter { !pending.contains($0) && node.raft.leader(of: $0) == node.settings.id })
     }
+
+    var undecidedGroups: [GroupID] { incomplete.keys(where: { $0.isUndecided }) }
 
     mutating func hastenRound(now: Instant) {
         if let lastRound { nextRound = min(nextRound, max(now + .seconds(5), lastRound + Self.intervalMin)) }
@@ -43,9 +45,9 @@ struct ReplicaChecker {
         if nextRound <= node.now { beginRound(&node) } else { beginChecks(&node) }
     }
 
-    mutating func finish(_ group: GroupID, isComplete: Bool, _ node: inout NodeServices) {
+    mutating func finish(_ group: GroupID, _ result: ReplicaCheck.Result, _ node: inout NodeServices) {
         running.removeAll { $0 == group }
-        incomplete[group] = isComplete ? nil : ()
+        incomplete[group] = result.isComplete ? nil : result
         beginChecks(&node)
     }
 

@@ -48,7 +48,7 @@ extension APIRoutes {
                 method: .post, path: "/v1/replicas/check", name: "checkReplicas",
                 about: "Compares the replicas of the groups that this node leads, for up to 5 s. A replica that differs halts.",
                 access: .admin, givesSchema: "ReplicaCheck"
-            ) { _ in .json(ReplicaCheckReport(unchecked: try await service.checkReplicas())) },
+            ) { _ in .json(try await service.checkReplicas()) },
             APIRoute(
                 method: .post, path: "/v1/groups/{group}/rebuild", name: "rebuildReplica",
                 about: "Deletes this node's diverged replica of a group, and begins to copy it from the others.", access: .admin,

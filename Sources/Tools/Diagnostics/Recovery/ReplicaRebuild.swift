@@ -32,12 +32,17 @@ package struct ReplicaRebuild {
         // The other replicas depend on the catalog's.
         if let catalog = diverged.first(where: { $0.id == .catalog }) { diverged = [catalog] }
         let others = reports.filter { $0.node.id != node.id }
+        let comparison = await ReplicaComparison(cluster, nodes: others.map(\.node))
         var targets: [GroupID: UInt64] = [:]
         for replica in diverged {
             let name = Terminal.escaped(HaltedReplicas.subject(of: replica))
             let sources = others.flatMap(\.answer.groups).filter { $0.id == replica.id && $0.halted == nil }
             guard let applied = sources.map(\.appliedIndex).max(), applied > 0 else {
                 throw failure("no other node has a running replica of \(name)", hint: "start the other nodes, and see `atoll doctor`")
+            }
+            // The halted replica may be the right one, and a copy of the leader's would then complete a wrong majority.
+            guard !comparison.undecided.contains(replica.id) else {
+                throw failure("the other replicas of \(name) differ from each other too", hint: ReplicaComparison.undecidedAdvice)
             }
             targets[replica.id] = applied
             Terminal.line("Delete the replica of \(name) on \(node.name), and copy it from the other replicas.")
