@@ -18,6 +18,8 @@ extension World {
         var seen: [GroupID: (digest: Digest, node: Int)] = [:]  // looked up only
         for host in hosts where host.isUp && !host.isLeftOut {
             for group in host.state.view.groups {
+                // A sole voter agrees with itself, but applies the tail of its log only after its election.
+                if group.voters == [host.id], group.leader == nil, !host.isReplaced { return "\(group.id) has no leader" }
                 guard let known = seen[group.id] else {
                     seen[group.id] = (group.digest, host.index)
                     continue

@@ -125,6 +125,8 @@ extension World {
         _ from: Int, _ to: Int, _ epoch: UInt32, _ group: GroupID, _ metadata: SnapshotMetadata, _ machine: GroupMachine
     ) {
         guard hosts[to].isUp, connections[link(from, to)].epoch == epoch else { return }
+        // The sender has heard from this machine's earlier disk. The live transport refuses to connect to another data directory.
+        guard !hosts[to].isReplaced || hosts[to].ask({ !$0.recoveryReport.replicas.isEmpty }) else { return }
         storage(to)?.begin(.snapshot(group, metadata, machine, isReceived: true))
         guard hosts[to].disk.storage != nil || !hosts[to].disk.isFull else { return }
         let delay = diskDelay(to, bytes: machine.approximateBytes) * 2
