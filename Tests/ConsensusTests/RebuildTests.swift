@@ -18,6 +18,13 @@ import Testing
         GroupRebuild(replicas: replicas, survivors: replicas.map(\.node))
     }
 
+    @Test(arguments: [(10, false), (11, true)] as [(UInt64, Bool)])
+    func aLaggingVoterCountsForALogThatReachesItsFloor(announced: UInt64, isRebuilt: Bool) {
+        var lagging = replica(2, of: 1...3, committed: (4, 2))
+        lagging.position.floor = ElectionFloor(announcedCommit: announced)
+        #expect((rebuild(replica(1, of: 1...3, committed: (10, 2)), lagging) != nil) == isRebuilt)
+    }
+
     @Test func theLongestLogIsTheSource() throws {
         let order = try #require(rebuild(replica(1, committed: (8, 2), tail: [(12, 2)]), replica(2, committed: (10, 2))))
         #expect(order == GroupRebuild(source: NodeID(1), last: .init(index: 12, term: 2), term: 7, learners: [NodeID(2)]))

@@ -66,6 +66,9 @@ import Testing
         let isElected = cluster.run(for: .seconds(30)) { cluster.hosts[0].state.node.raft.leader(of: record.group) == NodeID(1) }
         #expect(isElected == (mutant != nil))
         guard mutant == nil else { return }
+        let report = cluster.hosts[0].state.recoveryReport
+        #expect(report.replicas.contains { $0.position?.floor != nil })
+        #expect(try RecoveryReport(xdr: report.xdrBytes).replicas.map(\.position) == report.replicas.map(\.position))
         cluster.releaseStalled()
         try awaitDeletion(record.id, cluster, on: 1)
         #expect(cluster.hosts[0].state.namespace(of: record.id)?.version == VersionID(8))

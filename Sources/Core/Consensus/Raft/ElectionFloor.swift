@@ -1,3 +1,5 @@
+package import Primitives
+
 /// The least that a log must hold before this replica campaigns with it or votes for it.
 ///
 /// Raft assumes that a member never loses its log. A replica that moves away is deleted, however, and can return under the same node id.
@@ -5,13 +7,24 @@
 ///
 /// Neither bound leaves a group without a leader. A log below `announcedCommit` lacks a committed entry. A candidate that needs the vote
 /// of a returned replica has the entry that promoted it, which is later than `inherited`.
-struct ElectionFloor: Sendable {
+package struct ElectionFloor: Hashable, Sendable {
     /// The commit index that the most recent leader has announced. It is not a maximum over leaders, because a rebuild shortens the log.
     var announcedCommit: UInt64 = 0
     /// The end of the deleted replica's log, from its tombstone. Elections go as if that log still existed.
     var inherited: ReplicaPosition.Mark?
 
     func admits(_ last: ReplicaPosition.Mark) -> Bool { last.index >= announcedCommit && inherited.map { last >= $0 } != false }
+}
+
+extension ElectionFloor: XDRCodable {
+    package func encode(to writer: inout XDRWriter) {
+        writer.write(announcedCommit)
+        writer.write(inherited)
+    }
+
+    package init(from reader: inout XDRReader) throws(XDRError) {
+        self.init(announcedCommit: try reader.uint64(), inherited: try reader.optional())
+    }
 }
 
 extension RaftState {

@@ -23,7 +23,7 @@ package struct GroupRebuild: Hashable, Sendable {
             candidate.mayCampaign
                 && Quorum.tally(candidate.configuration) { voter in
                     survivors.contains(voter)
-                        && replicas.allSatisfy { $0.node != voter || $0.position.last <= candidate.last && !$0.position.mayAbstain }
+                        && replicas.allSatisfy { $0.node != voter || $0.position.supports(candidate.last) }
                 } == .won
         }
         let complete = replicas.filter { _, log in replicas.allSatisfy { log.contains(committed: $0.position.committed) } }
@@ -32,7 +32,7 @@ package struct GroupRebuild: Hashable, Sendable {
         else { return nil }
         self.init(
             source: best.node, last: best.position.last, term: replicas.map(\.position.term).max() ?? 0,
-            learners: replicas.filter { $0.node != best.node && ($0.position.last.index > 0 || !$0.position.mayAbstain) }.map(\.node))
+            learners: replicas.filter { $0.node != best.node && !$0.position.isTombstone }.map(\.node))
     }
 }
 

@@ -14,26 +14,29 @@ package struct ReplicaPosition: Hashable, Sendable {
     }
 
     package let term: UInt64
-    /// Empty if the replica is below its `ElectionFloor`: the configurations in its log may be outdated.
     package let configuration: RaftConfiguration
     package let mayCampaign: Bool
     package let committed: Mark
     /// The last entry of each term after `committed`, ascending.
     package let tail: [Mark]
+    /// Set only while the log is below it. It is not part of the position's own encoding, which older versions must be able to read.
+    package var floor: ElectionFloor?
 
     package init(term: UInt64, configuration: RaftConfiguration, mayCampaign: Bool, committed: Mark, tail: [Mark]) {
         (self.term, self.configuration, self.mayCampaign, self.committed, self.tail) = (term, configuration, mayCampaign, committed, tail)
     }
 
-    /// The position of a deleted replica, which has a term but gives no vote.
+    /// The position of a deleted replica, which has only a term.
     package init(tombstone: HardState) {
         self.init(term: tombstone.term, configuration: .empty, mayCampaign: false, committed: Mark(index: 0, term: 0), tail: [])
     }
 
     package var last: Mark { tail.last ?? committed }
 
-    /// Whether the replica may refuse its vote to a log that is longer than its own.
-    var mayAbstain: Bool { term > 0 && configuration == .empty }
+    var isTombstone: Bool { term > 0 && last.index == 0 && configuration == .empty }
+
+    /// Whether the replica would vote for a log that ends there. A rebuild is safe only if no election can succeed, so this is exact.
+    func supports(_ candidate: Mark) -> Bool { last <= candidate && floor?.admits(candidate) != false }
 
     /// Whether the log has an entry that some replica knows to be committed.
     func contains(committed entry: Mark) -> Bool {
@@ -70,9 +73,10 @@ extension RaftState {
             if tail.last?.term == entry.term { tail.removeLast() }
             tail.append(ReplicaPosition.Mark(index: entry.index, term: entry.term))
         }
-        return ReplicaPosition(
-            term: term, configuration: isBelowFloor ? .empty : configuration, mayCampaign: mayCampaign, committed: committedMark, tail: tail
-        )
+        var position = ReplicaPosition(
+            term: term, configuration: configuration, mayCampaign: mayCampaign, committed: committedMark, tail: tail)
+        if isBelowFloor { position.floor = floor }
+        return position
     }
 }
 

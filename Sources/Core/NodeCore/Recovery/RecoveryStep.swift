@@ -38,7 +38,7 @@ package struct RecoveryReport: Sendable {
     package struct Replica: Sendable {
         package let group: GroupID
         /// Nil if the replica is on the disk, but has halted or has not started.
-        package let position: ReplicaPosition?
+        package fileprivate(set) var position: ReplicaPosition?
         /// The time of its newest command, if it knows that.
         package let lastChange: WallTime?
     }
@@ -63,7 +63,20 @@ extension RecoveryReport: XDRCodable {
     package func encode(to writer: inout XDRWriter) {
         writer.write(node)
         writer.write(replicas)
+        // An older command cannot read a report with floors. Without them it would wait for an election that cannot succeed.
+        guard replicas.contains(where: { $0.position?.floor != nil }) else { return }
+        for replica in replicas { writer.write(replica.position?.floor) }
     }
 
-    package init(from reader: inout XDRReader) throws(XDRError) { self.init(node: try reader.value(), replicas: try reader.array()) }
+    package init(from reader: inout XDRReader) throws(XDRError) {
+        let node: NodeID = try reader.value()
+        var replicas: [Replica] = try reader.array()
+        if reader.remaining > 0 {
+            for place in replicas.indices {
+                let floor: ElectionFloor? = try reader.optional()
+                replicas[place].position?.floor = floor
+            }
+        }
+        self.init(node: node, replicas: replicas)
+    }
 }
