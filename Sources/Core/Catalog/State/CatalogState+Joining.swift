@@ -96,7 +96,7 @@ extension CatalogState {
     /// Runs after each successful command. A draining node receives no replicas or chunks, so once every group has settled without it, no
     /// later move can depend on it.
     mutating func recordFinishedDrains() {
-        guard featureLevel >= .recordedDrains, catalogSettledPlan == catalogPlanRevision else { return }
+        guard featureLevel >= .recordedDrains, catalogSettledPlan == catalogPlanRevision, !mayBeRebuilt else { return }
         for id in nodes.keys(where: { $0.state == .draining && !$0.hasDrained }) {
             guard var node = nodes[id], catalogPlan?.isVoter(id) != true,
                 !filesystems.contains(where: { isUnsettled($0.value) || $0.value.isStored && $0.value.plan.contains(id) })
@@ -104,6 +104,12 @@ extension CatalogState {
             node.hasDrained = true
             put(node)
         }
+    }
+
+    /// Whether the catalog's plan has lost its majority. A recovery may then have made any node its only voter, which no plan shows yet.
+    var mayBeRebuilt: Bool {
+        guard let plan = catalogPlan else { return false }
+        return plan.voters.count { nodes.with($0.node) { $0.state != .removed } == true } < plan.majority
     }
 
     /// Call when a node is removed by force: a drained node may then have the last copy of a chunk.
@@ -120,7 +126,7 @@ extension CatalogState {
         var parts: [String] = []
         let hasDrained = nodes[node]?.hasDrained == true
         let mayVote = catalogPlan?.isVoter(node) == true || !hasDrained && catalogSettledPlan != catalogPlanRevision
-        if mayVote { parts.append("a vote in the catalog") }
+        if mayVote || mayBeRebuilt { parts.append("a vote in the catalog") }
         let replicas = filesystems.values.count { $0.isStored && $0.plan.contains(node) }
         if replicas > 0 { parts.append("\(replicas) replica\(replicas == 1 ? "" : "s")") }
         let copying = hasDrained ? [] : unsettled
