@@ -32,7 +32,7 @@ extension NodeState {
         #expect(cluster.run(for: .seconds(25)) { cluster.catalog.trash.isEmpty })
     }
 
-    @Test(arguments: [Int64(-172_800), Int64(172_800)]) func aWrongStampAndRestartsDoNotChangeTheTimeInTheTrash(step: Int64) throws {
+    @Test(arguments: [Int64(-172_800), Int64(172_800)]) func aWrongStampAndRestartsDoNotShortenTheTimeInTheTrash(step: Int64) throws {
         let (cluster, volume) = try start(nodes: 3)
         let wrong = (try #require(cluster.leader(of: nil)) + 1) % 3
         cluster.stepClock(of: wrong, offBy: step)
@@ -45,7 +45,17 @@ extension NodeState {
         }
         cluster.run(for: .seconds(25))
         #expect(cluster.catalog.trash.count == 1)
-        #expect(cluster.run(for: .seconds(25)) { cluster.catalog.trash.isEmpty })
+        // A restart begins the stay again.
+        #expect(cluster.run(for: .seconds(115)) { cluster.catalog.trash.isEmpty })
+    }
+
+    @Test func aSingleNodeThatRestartsWithAWrongClockKeepsTheTrash() throws {
+        let (cluster, volume) = try start(nodes: 1)
+        _ = try cluster.change(.trashFilesystem(volume), on: 0).get()
+        cluster.fail(0)
+        cluster.restart(0)
+        cluster.stepClock(of: 0, offBy: 172_800)
+        #expect(!cluster.run(for: .seconds(110)) { cluster.hosts[0].state.knowsCatalog && cluster.catalog.trash.isEmpty })
     }
 
     @Test(arguments: [Int64(-172_800), Int64(172_800)], [true, false])

@@ -186,7 +186,8 @@ extension CatalogState {
             throw CatalogError(.refused, operation, id.description, "it is the last node of the cluster")
         }
         if !force {
-            let isUnsettled = featureLevel >= .recordedDrains && !node.hasDrained && (mayBeRebuilt || catalogSettledPlan != catalogPlanRevision)
+            let isUnsettled =
+                featureLevel >= .recordedDrains && !node.hasDrained && (mayBeRebuilt || catalogSettledPlan != catalogPlanRevision)
             if catalogPlan?.isVoter(id) == true || isUnsettled && node.state == .draining {
                 throw CatalogError(
                     .refused, operation, id.description, "it votes in the catalog",
