@@ -1,5 +1,6 @@
 import Catalog
 import FileAPI
+import Namespace
 import NodeCore
 import Primitives
 
@@ -203,10 +204,13 @@ struct ClusterRun {
         guard !wasStopped, world.bestInformedHost?.state.catalog.featureLevel ?? .baseline >= .contentSurveys else { return }
         world.scrub()
         for place in scenario.filesystems.indices where isPresent(place) {
-            let since = world.now
+            var (since, version) = (world.now, world.newestReplica(of: place)?.namespace.version)
             var found = world.survey(place, since: since)
             for _ in 0..<120 where found == nil && !wasStopped {
                 _ = run("survey", for: .milliseconds(500))
+                // A commit whose client has given up may still be applied. A survey that began before it cannot count its chunks.
+                let newest = world.newestReplica(of: place)?.namespace.version
+                if newest != version { (since, version) = (world.now, newest) }
                 found = world.survey(place, since: since)
             }
             guard !wasStopped else { return }
