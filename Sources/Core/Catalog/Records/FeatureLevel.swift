@@ -93,10 +93,13 @@ package struct FeatureLevel: Hashable, Comparable, Sendable, CustomStringConvert
     /// Replicas compare their digests. A change of what a digest covers needs a new level, and no check may run below that.
     package static let replicaChecks = FeatureLevel(19)
 
+    /// Volume commits that are merged by path, and conflicts that are listed without a losing version.
+    package static let pathMerges = FeatureLevel(20)
+
     /// The level of a node that declares none: that of the first release.
     package static let baseline = FeatureLevel(4)
     /// The highest level that this program supports.
-    package static let newest = FeatureLevel(19)
+    package static let newest = FeatureLevel(20)
 
     package static func < (a: FeatureLevel, b: FeatureLevel) -> Bool { a.rawValue < b.rawValue }
     package var description: String { "\(rawValue)" }
