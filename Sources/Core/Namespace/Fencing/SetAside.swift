@@ -33,9 +33,8 @@ extension NamespaceState {
         let earlier = conflictLog.setAside(as: changes.base)
         let (current, base) = (tree, history[changes.base] ?? history.latest)
         tree = base.tree
-        var merge = VolumeMerge(state: self, changes: changes, stamp: stamp)
-        let outcome = try merge.run()
-        self = merge.state
+        let outcome = try merging(changes, stamp)
+        self = outcome.state
 
         let id = VersionID(version.rawValue + 1)
         let directories = Footprint(changes).directories + (earlier?.losing.map { [$0.id] } ?? [])

@@ -99,11 +99,9 @@ extension VolumeChanges {
     }
 }
 
-extension VolumeMerge {
-    func patch(of id: InodeID) -> ExtentPatch? { patchIndex[id.rawValue].map { changes.patches[$0] } }
-
+extension ChangeIndex {
     /// A retained tree that has the file as it was before the session's change.
-    private func original(of change: InodeChange) -> (tree: NamespaceTree, inode: Inode)? {
+    func original(of change: InodeChange) -> (tree: NamespaceTree, inode: Inode)? {
         for case let tree? in [before, base] {
             if let inode = tree.inode(change.id), inode.type == .file, inode.editID == change.base?.editID { return (tree, inode) }
         }
@@ -115,20 +113,5 @@ extension VolumeMerge {
         guard let patch = patch(of: change.id), var (tree, inode) = original(of: change) else { return change.content }
         tree.apply(patch, &inode)
         return tree.content(of: change.id, inode)
-    }
-
-    /// Fails with ENODATA, which no other step does, if the content that a patch applies to is no longer retained.
-    mutating func validatePatches() throws(NamespaceError) {
-        for (index, patch) in changes.patches.enumerated() {
-            guard patchIndex.updateValue(index, forKey: patch.id.rawValue) == nil, let change = change(of: patch.id),
-                change.base != nil, change.inode.type == .file, change.content == nil
-            else { throw malformed(patch.id, "a patch without a matching file") }
-            try patch.written.validate("\(patch.id)")
-            guard original(of: change) != nil else {
-                throw NamespaceError(
-                    .noData, object: "\(patch.id)", cause: "another commit changed it, and its earlier content is no longer retained",
-                    hint: "commit its whole content")
-            }
-        }
     }
 }

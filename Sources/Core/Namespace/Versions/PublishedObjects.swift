@@ -247,9 +247,7 @@ extension NamespaceState {
             }
             let changed = changes.inodes.map(\.inode) + changes.directories.map(\.inode)
             guard let newest = changed.max(by: { $0.changeID < $1.changeID }) else { continue }
-            var merge = VolumeMerge(state: view, changes: changes, stamp: Stamp(time: newest.changed, change: newest.changeID))
-            _ = try merge.run()
-            view = merge.state
+            view = try view.merging(changes, Stamp(time: newest.changed, change: newest.changeID)).state
             // The merge has stamped them, but the session saw the change times that its commit kept.
             for change in changes.inodes where !change.inode.isDirectory {
                 guard var inode = view.tree.inode(change.id), inode.size == change.inode.size, inode.modified == change.inode.modified

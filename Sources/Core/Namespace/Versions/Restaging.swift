@@ -49,7 +49,7 @@ extension NamespaceState {
         let revived = rest.revive(from: staged.tree, fingerprints, next: &fresh.nextInode)
         guard !rest.isEmpty else { return Restaging(session: fresh, renumbering: commit + revived, conflicts: []) }
         let stamp = fresh.stamp(context)
-        var merge = VolumeMerge(state: fresh, changes: rest, stamp: stamp)
+        var merge = try VolumeMerge(state: fresh, changes: rest, stamp: stamp)
         merge.keepsLinks = true
         let outcome = try merge.run()
         var final: [UInt64: InodeID] = [:]

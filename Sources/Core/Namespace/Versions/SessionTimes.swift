@@ -29,30 +29,49 @@ extension VolumeChanges {
     }
 }
 
-extension VolumeMerge {
-    /// Step 6. Objects that are exactly as the session saw them get the session's change time. All others keep the commit's, so
-    /// that a program which compares change times notices the difference.
-    mutating func keepSessionTimes() {
-        guard changes.form.isIncremental else { return }
-        for change in changes.inodes where change.id.isProvisional && merged[change.id.rawValue] == nil {
-            guard let id = mapping[change.id.rawValue] else { continue }
-            setTimes(of: id, changed: change.inode.changed, modified: change.inode.modified, ifLike: change.inode)
+// The last two steps of a merge.
+extension NamespaceTree {
+    /// Directories get the modification times that the session left them, unless another commit was later. A time that only the session
+    /// has set stays: tar and rsync put a time of the past on a directory that they have filled.
+    mutating func keepDirectoryTimes(_ index: ChangeIndex, in directories: [InodeID], number: (InodeID) -> InodeID?) {
+        for directory in directories {
+            let change = index.change(of: directory)
+            let staged = directory.isProvisional ? change?.inode : index.hint(of: directory)?.inode
+            guard let staged, let id = number(directory), var inode = inode(id) else { continue }
+            let others = index.before.inode(id).flatMap { $0.editID == change?.base?.editID ? nil : $0.modified }
+            let modified = max(others ?? staged.modified, staged.modified)
+            guard inode.modified != modified else { continue }
+            inode.modified = modified
+            set(inode, for: id)
         }
-        for time in changes.times where restored[time.id.rawValue] == nil {
-            guard let old = before.inode(time.id), old.changed == time.baseChanged else { continue }
-            let change = change(of: time.id)
+    }
+
+    /// Objects that are exactly as the session saw them get the session's change time. All others keep the commit's, so that a program
+    /// which compares change times notices the difference.
+    ///
+    /// `created` gives the number of a new object that was not merged with another. `isInPlace` is false for an object of the volume
+    /// that did not receive the session's changes under its own number.
+    mutating func keepSessionTimes(_ index: ChangeIndex, _ stamp: Stamp, created: (InodeID) -> InodeID?, isInPlace: (InodeID) -> Bool) {
+        guard index.changes.form.isIncremental else { return }
+        for change in index.changes.inodes where change.id.isProvisional {
+            guard let id = created(change.id) else { continue }
+            setTimes(of: id, changed: change.inode.changed, modified: change.inode.modified, ifLike: change.inode, stamp)
+        }
+        for time in index.changes.times where isInPlace(time.id) {
+            guard let old = index.before.inode(time.id), old.changed == time.baseChanged else { continue }
+            let change = index.change(of: time.id)
             if let base = change?.base, base.editID != old.editID { continue }
-            let staged = change?.inode ?? hintIndex[time.id.rawValue].map { changes.directories[$0].inode }
-            setTimes(of: time.id, changed: time.changed, modified: time.modified, ifLike: staged)
+            let staged = change?.inode ?? index.hint(of: time.id)?.inode
+            setTimes(of: time.id, changed: time.changed, modified: time.modified, ifLike: staged, stamp)
         }
     }
 
     /// A different link count or number of entries means that a conflict kept the merge from doing what the session did.
-    private mutating func setTimes(of id: InodeID, changed: WallTime, modified: WallTime, ifLike staged: Inode?) {
-        guard var inode = state.tree.inode(id) else { return }
+    private mutating func setTimes(of id: InodeID, changed: WallTime, modified: WallTime, ifLike staged: Inode?, _ stamp: Stamp) {
+        guard var inode = inode(id) else { return }
         if let staged, staged.links != inode.links || staged.size != inode.size { return }
         inode.touch(Stamp(time: changed, change: stamp.change))
         if inode.isDirectory { inode.modified = modified }
-        state.tree.set(inode, for: id)
+        set(inode, for: id)
     }
 }

@@ -36,18 +36,9 @@ extension VolumeChanges {
     }
 }
 
-extension VolumeMerge {
-    /// The volume's number for a new object of the session.
-    mutating func allocateNumber(for provisional: InodeID) -> InodeID {
-        guard changes.form.isIncremental, let number = provisional.stableNumber, !isInUse(number) else { return state.allocateInode() }
-        return number
+extension NamespaceState {
+    /// The volume's number for a new object of a session.
+    mutating func allocateNumber(for provisional: InodeID, in index: ChangeIndex) -> InodeID {
+        index.stableNumber(for: provisional) ?? allocateInode()
     }
-
-    /// Includes deleted objects that this merge may restore. One provisional number is mapped once, so new objects never collide.
-    private func isInUse(_ id: InodeID) -> Bool {
-        before.inode(id) != nil || changeIndex[id.rawValue] != nil || hintIndex[id.rawValue] != nil || named[id.rawValue] != nil
-    }
-
-    /// Whether the volume can have given out this number.
-    func wasAllocated(_ id: InodeID) -> Bool { id.rawValue < state.nextInode || (changes.form.isIncremental && id.isStable) }
 }

@@ -71,16 +71,11 @@ extension NamespaceState {
             if let reason = try (withdrawn ?? state).reasonToSetAside(changes, info) {
                 return .committed(try state.setAside(changes, for: reason, info, stamp))
             }
-            var merge = VolumeMerge(state: withdrawn ?? state, changes: changes, stamp: stamp)
-            let outcome = try merge.run()
+            let outcome = try (withdrawn ?? state).merging(changes, stamp)
             if info.flags.contains(.yields), !info.ifUnchanged, !outcome.conflicts.isEmpty {
                 return .committed(try state.setAside(changes, for: .outdated, info, stamp))
             }
-            var refused = outcome.conflicts.map(\.path) + merge.overlaps
-            if changes.form.isConditional {
-                let known = Set(refused)
-                refused += merge.lostNames.filter { !known.contains($0) }
-            }
+            let refused = outcome.conflicts.map(\.path) + outcome.overlaps
             if info.ifUnchanged, !refused.isEmpty {
                 throw NamespaceError(
                     .conflict, object: "\(changes.base)",
@@ -88,8 +83,8 @@ extension NamespaceState {
                     hint: "reload and make the changes again, or commit without --if-unchanged",
                     paths: Array(refused.prefix(NamespaceError.maximumPaths)))
             }
-            try merge.state.requireWithinLimits(since: state)
-            state = merge.state
+            try outcome.state.requireWithinLimits(since: state)
+            state = outcome.state
             return .committed(state.publish(outcome, info, context))
         }
     }
@@ -99,7 +94,7 @@ extension NamespaceState {
             version: version, digest: history.latest.digest, renumbering: [], conflicts: [], filesChanged: 0, bytesAdded: 0)
     }
 
-    private mutating func publish(_ outcome: VolumeMerge.Outcome, _ info: CommitInfo, _ context: CommandContext) -> VolumeCommit {
+    private mutating func publish(_ outcome: MergeOutcome, _ info: CommitInfo, _ context: CommandContext) -> VolumeCommit {
         let id = VersionID(version.rawValue + 1)
         var conflicts = outcome.conflicts
         for index in conflicts.indices {

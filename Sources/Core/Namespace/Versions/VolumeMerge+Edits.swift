@@ -29,7 +29,7 @@ extension VolumeMerge {
             return
         }
         var place = float.place
-        if state.tree.inode(resolve(place.directory)) == nil, hintIndex[place.directory.rawValue] == nil {
+        if state.tree.inode(resolve(place.directory)) == nil, index.hint(of: place.directory) == nil {
             place = EntryName(directory: .root, name: place.name)
         }
         place = EntryName(directory: try ensureDirectory(place.directory), name: place.name)
@@ -87,12 +87,12 @@ extension VolumeMerge {
                 note(.bothEdited, at: path, losing: change.id)
             }
         }
-        let patch = patch(of: change.id)
+        let patch = index.patch(of: change.id)
         let writes = !unchanged.contains(.content)
         if writes, let patch, !lost {
             state.tree.apply(patch, &inode)
             bytesAdded += inode.allocated
-        } else if writes, change.inode.type == .file, let content = wholeContent(of: change) {
+        } else if writes, change.inode.type == .file, let content = index.wholeContent(of: change) {
             state.tree.setContent(content, of: change.id, &inode)
             bytesAdded += content.allocated
         }
@@ -114,7 +114,7 @@ extension VolumeMerge {
 
     /// A file with one name that both renamed keeps the name that the session gave it.
     private mutating func settleRenames(_ change: InodeChange) {
-        guard change.base?.links == 1, change.names.count == 1, named[change.id.rawValue] != nil else { return }
+        guard change.base?.links == 1, change.names.count == 1, index.isNamed(change.id) else { return }
         if keepsLinks, before.inode(change.id)?.links ?? 1 > 1 { return }
         let kept = EntryName(directory: resolve(change.names[0].directory), name: change.names[0].name)
         let names = state.tree.names(of: change.id)
@@ -158,7 +158,7 @@ extension VolumeMerge {
     mutating func restore(_ id: InodeID, _ type: InodeType) -> Bool {
         let change = change(of: id)
         guard let inode = change?.inode ?? base?.inode(id), inode.type == type else { return false }
-        var content = change.flatMap { wholeContent(of: $0) }
+        var content = change.flatMap { index.wholeContent(of: $0) }
         if content == nil, type == .file || type == .symlink {
             guard let base, let old = base.inode(id) else { return false }
             content = base.content(of: id, old)
@@ -172,19 +172,7 @@ extension VolumeMerge {
 
     /// Stores an inode without a name as the session left it.
     mutating func materialize(_ id: InodeID, _ change: InodeChange, content: FileContent?, xattrs: [Xattr]) {
-        let source = change.inode
-        var inode = Inode(type: source.type, mode: source.mode, owner: source.owner, group: source.group, stamp: stamp)
-        inode.device = source.device
-        inode.accessed = source.accessed
-        inode.modified = source.modified
-        inode.born = source.born
-        inode.verifier = source.verifier
-        if let content {
-            state.tree.setContent(content, of: id, &inode)
-            if source.type == .symlink { inode.size = UInt64(content.inline.count) }
-        }
-        if !xattrs.isEmpty { state.tree.replaceXattrs(xattrs, of: id, &inode) }
-        state.tree.set(inode, for: id)
+        state.tree.store(change.inode, as: id, content: content, xattrs: xattrs, stamp)
         made.append(id)
     }
 
@@ -196,22 +184,6 @@ extension VolumeMerge {
                 throw NamespaceError(.invalid, object: "\(id)", cause: "malformed changes: a new directory in itself")
             }
             state.dropIfUnused(id)
-        }
-    }
-
-    /// Directories get the times that the session left them, unless someone else was later. Attributes that it alone has set stand,
-    /// as in `edit`: tar and rsync put a time of the past on a directory that they have filled.
-    mutating func finishDirectories() {
-        for (directory, _) in order {
-            let staged =
-                directory.isProvisional ? change(of: directory)?.inode : hintIndex[directory.rawValue].map { changes.directories[$0].inode }
-            let id = resolve(directory)
-            guard let staged, var inode = state.tree.inode(id) else { continue }
-            let others = before.inode(id).flatMap { $0.editID == change(of: directory)?.base?.editID ? nil : $0.modified }
-            let modified = max(others ?? staged.modified, staged.modified)
-            guard inode.modified != modified else { continue }
-            inode.modified = modified
-            state.tree.set(inode, for: id)
         }
     }
 }

@@ -27,7 +27,7 @@ extension VolumeMerge {
     /// The session replaced a file by a new one, and someone else has removed it since: it is back.
     private mutating func noteRevival(_ entry: EntryChange, _ old: EntryTarget, _ new: EntryTarget, _ current: EntryTarget?) {
         guard current == nil, new.inode.isProvisional, new.type != .directory, state.tree.inode(old.inode) == nil,
-            named[old.inode.rawValue] == nil
+            !index.isNamed(old.inode)
         else { return }
         note(.editedAfterDelete, at: path(of: entry.name))
     }
@@ -36,7 +36,7 @@ extension VolumeMerge {
     private mutating func removeReplaced(_ entry: EntryChange, _ old: EntryTarget, _ current: EntryTarget?) {
         guard let current else {
             // Removed by both, or renamed by someone else; the session may have renamed it too.
-            if named[old.inode.rawValue] == nil, let place = state.tree.names(of: old.inode).first,
+            if !index.isNamed(old.inode), let place = state.tree.names(of: old.inode).first,
                 !before.names(of: old.inode).contains(entry.name), base?.inode(old.inode)?.links ?? 1 == 1
             {
                 note(.removedAfterRename, at: path(of: place))
@@ -80,7 +80,7 @@ extension VolumeMerge {
         for index in renumbering.indices {
             let provisional = renumbering[index].provisional
             guard state.tree.inode(renumbering[index].real) == nil, let change = change(of: provisional) else { continue }
-            let id = allocateNumber(for: provisional)
+            let id = state.allocateNumber(for: provisional, in: self.index)
             mapping[provisional.rawValue] = id
             merged[provisional.rawValue] = nil
             renumbering[index] = VolumeCommit.Renumbering(provisional: provisional, real: id)
@@ -96,14 +96,14 @@ extension VolumeMerge {
                 return
             }
             let isFilled = current.type == .directory && state.tree.inode(current.inode)?.size ?? 0 > 0
-            if changes.form.separates, isFilled, named[current.inode.rawValue] == nil {
+            if changes.form.separates, isFilled, !index.isNamed(current.inode) {
                 moveAside(place)
             } else {
                 lose(place, current, .nameTaken)
             }
         }
         guard target.inode.isProvisional, target.type == .directory, let change = change(of: target.inode) else { return }
-        let id = allocateNumber(for: target.inode)
+        let id = state.allocateNumber(for: target.inode, in: index)
         map(target.inode, to: id)
         materialize(id, change, content: nil, xattrs: change.xattrs ?? [])
     }
@@ -128,7 +128,7 @@ extension VolumeMerge {
     private mutating func attachNew(_ target: EntryTarget, at place: EntryName) {
         if merged[target.inode.rawValue] != nil { return }
         if mapping[target.inode.rawValue] == nil, let change = change(of: target.inode) {
-            let id = allocateNumber(for: target.inode)
+            let id = state.allocateNumber(for: target.inode, in: index)
             map(target.inode, to: id)
             materialize(id, change, content: change.content, xattrs: change.xattrs ?? [])
             filesChanged += 1
@@ -203,11 +203,11 @@ extension VolumeMerge {
         var missing: [DirectoryHint] = []
         var current = id
         while state.tree.inode(resolve(current)) == nil {
-            guard missing.count <= changes.directories.count, let index = hintIndex[current.rawValue] else {
+            guard missing.count <= changes.directories.count, let hint = index.hint(of: current) else {
                 throw NamespaceError(.invalid, object: "\(current)", cause: "malformed changes: no hint of a directory that is gone")
             }
-            missing.append(changes.directories[index])
-            current = changes.directories[index].name.directory
+            missing.append(hint)
+            current = hint.name.directory
         }
         for hint in missing.reversed() { restoreDirectory(hint) }
         let real = resolve(id)
@@ -220,7 +220,7 @@ extension VolumeMerge {
     private mutating func restoreDirectory(_ hint: DirectoryHint) {
         var place = EntryName(directory: resolve(hint.name.directory), name: hint.name.name)
         if let current = state.tree.entry(place.directory, place.name) {
-            if current.type == .directory, hintIndex[current.inode.rawValue] == nil, placed[current.inode.rawValue] == nil {
+            if current.type == .directory, index.hint(of: current.inode) == nil, placed[current.inode.rawValue] == nil {
                 mapping[hint.id.rawValue] = current.inode
                 return
             }

@@ -20,13 +20,6 @@ import Primitives
 /// Links, sizes of directories and statistics are right throughout, because entries change only by
 /// the functions of `NamespaceTree+Entries.swift`. It works on a copy: the caller drops it to refuse.
 struct VolumeMerge {
-    struct Outcome {
-        var renumbering: [VolumeCommit.Renumbering]
-        var conflicts: [ConflictRecord]
-        var filesChanged: UInt64
-        var bytesAdded: UInt64
-    }
-
     /// An inode that lost a name to the session.
     struct Floating {
         let id: InodeID
@@ -38,6 +31,7 @@ struct VolumeMerge {
 
     var state: NamespaceState
     let changes: VolumeChanges
+    let index: ChangeIndex
     let stamp: Stamp
     /// The latest version, which loses where anything does.
     let latest: VersionID
@@ -51,12 +45,6 @@ struct VolumeMerge {
     var mapping: [UInt64: InodeID] = [:]
     /// Provisional directories that are one with a directory someone else has made.
     var merged: [UInt64: Bool] = [:]
-    /// Where the change and the hint of an inode are.
-    var changeIndex: [UInt64: Int] = [:]
-    var hintIndex: [UInt64: Int] = [:]
-    var patchIndex: [UInt64: Int] = [:]
-    /// Existing inodes to which the session gave a name.
-    var named: [UInt64: Bool] = [:]
     /// Inodes, by their real numbers, under the names that this merge gave them.
     var placed: [UInt64: Bool] = [:]
     /// Inodes that this merge brought back, and so are as the session left them.
@@ -78,7 +66,9 @@ struct VolumeMerge {
     var filesChanged: UInt64 = 0
     var bytesAdded: UInt64 = 0
 
-    init(state: NamespaceState, changes: VolumeChanges, stamp: Stamp) {
+    init(state: NamespaceState, changes: VolumeChanges, stamp: Stamp) throws(NamespaceError) {
+        index = try ChangeIndex(changes, on: state)
+        order = index.order
         self.state = state
         self.changes = changes
         self.stamp = stamp
@@ -88,8 +78,7 @@ struct VolumeMerge {
         base = state.history[changes.base]?.tree
     }
 
-    mutating func run() throws(NamespaceError) -> Outcome {
-        try validate()
+    mutating func run() throws(NamespaceError) -> MergeOutcome {
         detachRemoved()
         try mapDirectories()
         try attachAll()
@@ -98,13 +87,19 @@ struct VolumeMerge {
         // Files that came back in step 5 may have taken names again.
         try settleFloating()
         try sweep()
-        finishDirectories()
-        keepSessionTimes()
-        conflicts.sort { a, b in
-            a.path == b.path ? a.reason.rawValue < b.reason.rawValue : a.path.lexicographicallyPrecedes(b.path)
+        let (mapping, merged, restored) = (mapping, merged, restored)
+        state.tree.keepDirectoryTimes(index, in: order.map(\.directory)) { mapping[$0.rawValue] ?? $0 }
+        state.tree.keepSessionTimes(
+            index, stamp, created: { merged[$0.rawValue] == nil ? mapping[$0.rawValue] : nil }, isInPlace: { restored[$0.rawValue] == nil })
+        if changes.form.isConditional {
+            let known = Set(conflicts.map(\.path) + overlaps)
+            overlaps += lostNames.filter { !known.contains($0) }
         }
+        conflicts.sortByPath()
         renumbering.sort { $0.provisional < $1.provisional }
-        return Outcome(renumbering: renumbering, conflicts: conflicts, filesChanged: filesChanged, bytesAdded: bytesAdded)
+        return MergeOutcome(
+            state: state, renumbering: renumbering, conflicts: conflicts, overlaps: overlaps, filesChanged: filesChanged,
+            bytesAdded: bytesAdded)
     }
 
     // MARK: For the steps
@@ -116,7 +111,7 @@ struct VolumeMerge {
         renumbering.append(VolumeCommit.Renumbering(provisional: provisional, real: real))
     }
 
-    func change(of id: InodeID) -> InodeChange? { changeIndex[id.rawValue].map { changes.inodes[$0] } }
+    func change(of id: InodeID) -> InodeChange? { index.change(of: id) }
 
     /// The path of a place, as it is now or was before.
     func path(of place: EntryName) -> [UInt8] {
@@ -141,7 +136,7 @@ struct VolumeMerge {
     /// name floats; anything else goes, and is kept as a conflict.
     mutating func lose(_ place: EntryName, _ target: EntryTarget, _ reason: ConflictReason) {
         let path = path(of: place)
-        if named[target.inode.rawValue] != nil {
+        if index.isNamed(target.inode) {
             note(.renamedTwice, at: path)
             detach(place, target, oldEdit: change(of: target.inode)?.base?.editID ?? before.inode(target.inode)?.editID ?? 0)
             return
@@ -188,7 +183,7 @@ struct VolumeMerge {
                 continue
             }
             let place = EntryName(directory: directory, name: key.name)
-            if named[child.inode.rawValue] != nil {
+            if index.isNamed(child.inode) {
                 // The session has moved it elsewhere, and it will be attached there.
                 detach(place, child, oldEdit: state.tree.inode(child.inode)?.editID ?? 0)
             } else {

@@ -1,12 +1,52 @@
 import Primitives
 
-extension VolumeMerge {
+/// A validated change set with lookup tables, and the two trees of the volume that a merge reads.
+struct ChangeIndex {
+    let changes: VolumeChanges
+    /// The latest version.
+    let before: NamespaceTree
+    /// The version that the session began with, if it is still kept.
+    let base: NamespaceTree?
+    /// Each directory with changed entries, and its range in `changes.entries`.
+    private(set) var order: [(directory: InodeID, range: Range<Int>)] = []
+    private let nextInode: UInt64
+    // By raw inode number, for looking up only.
+    private var changeIndex: [UInt64: Int] = [:]
+    private var hintIndex: [UInt64: Int] = [:]
+    private var patchIndex: [UInt64: Int] = [:]
+    private var named: [UInt64: Bool] = [:]
+
+    /// Throws for changes that no session writes, so that a merge need not check them.
+    init(_ changes: VolumeChanges, on state: NamespaceState) throws(NamespaceError) {
+        self.changes = changes
+        (before, base, nextInode) = (state.tree, state.history[changes.base]?.tree, state.nextInode)
+        try validate()
+    }
+
+    func change(of id: InodeID) -> InodeChange? { changeIndex[id.rawValue].map { changes.inodes[$0] } }
+    func hint(of id: InodeID) -> DirectoryHint? { hintIndex[id.rawValue].map { changes.directories[$0] } }
+    func patch(of id: InodeID) -> ExtentPatch? { patchIndex[id.rawValue].map { changes.patches[$0] } }
+
+    /// Whether the session gave a name to this object of the volume.
+    func isNamed(_ id: InodeID) -> Bool { named[id.rawValue] != nil }
+
+    /// The number that a new object keeps; nil if the volume must allocate one.
+    ///
+    /// Deleted objects that a merge may restore count as in use. A provisional number is mapped once, so new objects never collide.
+    func stableNumber(for provisional: InodeID) -> InodeID? {
+        guard changes.form.isIncremental, let id = provisional.stableNumber else { return nil }
+        let isInUse = before.inode(id) != nil || changeIndex[id.rawValue] != nil || hintIndex[id.rawValue] != nil || isNamed(id)
+        return isInUse ? nil : id
+    }
+
+    /// Whether the volume can have given out this number.
+    private func wasAllocated(_ id: InodeID) -> Bool { id.rawValue < nextInode || (changes.form.isIncremental && id.isStable) }
+
     func malformed(_ id: InodeID, _ cause: String) -> NamespaceError {
         NamespaceError(.invalid, object: "\(id)", cause: "malformed changes: \(cause)", hint: "this is a fault of the client")
     }
 
-    /// Refuses what no session writes, so that the steps need not look.
-    mutating func validate() throws(NamespaceError) {
+    private mutating func validate() throws(NamespaceError) {
         try validateInodes()
         for (index, hint) in changes.directories.enumerated() {
             guard !hint.id.isProvisional, wasAllocated(hint.id), hint.inode.isDirectory, hintIndex[hint.id.rawValue] == nil,
@@ -28,6 +68,21 @@ extension VolumeMerge {
             }
         }
         try validatePatches()
+    }
+
+    /// Fails with ENODATA, which no other step does, if the content that a patch applies to is no longer retained.
+    private mutating func validatePatches() throws(NamespaceError) {
+        for (index, patch) in changes.patches.enumerated() {
+            guard patchIndex.updateValue(index, forKey: patch.id.rawValue) == nil, let change = change(of: patch.id),
+                change.base != nil, change.inode.type == .file, change.content == nil
+            else { throw malformed(patch.id, "a patch without a matching file") }
+            try patch.written.validate("\(patch.id)")
+            guard original(of: change) != nil else {
+                throw NamespaceError(
+                    .noData, object: "\(patch.id)", cause: "another commit changed it, and its earlier content is no longer retained",
+                    hint: "commit its whole content")
+            }
+        }
     }
 
     /// Whether the number was handed out, by this file system or by the session.
