@@ -80,7 +80,8 @@ def test_chmod_in_a_mount_that_has_not_reloaded_restores_nothing(cluster, volume
     cluster.cli("unmount", current)
     for path in [stale, *stale.iterdir()]:
         path.chmod(0o770)
-    assert cluster.cli("unmount", stale).stderr == ""
+    report = cluster.cli("unmount", stale).stderr
+    assert "/deleted" in report and "/model" not in report
     assert volume.published() == {"model": b"new"}
 
 
@@ -91,5 +92,5 @@ def test_directories_that_are_renamed_to_one_name_keep_their_files(cluster, volu
         (point / name).rename(point / "out")
         cluster.cli("volume", "commit", point)
     assert "/out" in cluster.cli("unmount", points["b"]).stderr
-    assert volume.published() == {"out/shard-b": b"b", "out.conflict-v2/shard-a": b"a"}
+    assert volume.published() == {"out/shard-b": b"b", ".out.conflict-v2/shard-a": b"a"}
     assert len(volume.handle.conflicts()) == 1

@@ -113,7 +113,7 @@ import Testing
 
     /// An older node keeps the cluster on the earlier rule, which its replica applies.
     @Test(arguments: [
-        ([], true, false, ["backup", "new"]), ([], true, true, ["backup", "moved", "new"]), ([], false, true, ["new"]),
+        ([], true, false, ["backup", "new"]), ([], true, true, ["backup", "moved", "new"]), ([], false, true, ["moved", "new"]),
         ([2], true, false, ["new"]),
     ])
     func aRenameLeavesTheLinkOfAnotherCommit(older: [Int], links: Bool, renames: Bool, expected: [String]) throws {
@@ -130,8 +130,8 @@ import Testing
         try commit(second)
         let state = try #require(setup.cluster.hosts[0].state.namespace(of: setup.volume))
         let tree = state.tree
-        // The name that loses to a rename is listed as a conflict.
-        #expect(state.conflictLog.records.count == (links ? 0 : 1))
+        // The rename of a path that is gone is a conflict.
+        #expect(state.conflictLog.records.count == (renames ? 1 : 0))
         #expect(["backup", "log", "moved", "new"].filter { (try? tree.walk(FilePath($0)!, followLast: false).inode) != nil } == expected)
     }
 

@@ -14,6 +14,13 @@ import Testing
         let own: [StagedChange]
         let becomes: [Int: UInt64]
         let conflicts: [Int]
+        var isByPath = false
+
+        func byPath() -> Meeting {
+            var copy = self
+            copy.isByPath = true
+            return copy
+        }
 
         init(
             _ words: String, _ others: [StagedChange], _ head: [Int: UInt64], _ own: [StagedChange], _ becomes: [Int: UInt64],
@@ -24,7 +31,18 @@ import Testing
         }
     }
 
-    static let meetings = [
+    static let meetings = byInode + byPath.map { $0.byPath() }
+
+    private static let byPath = [
+        Meeting("by path, both edit it", [.edit(0, 20)], [0: 20, 1: 11], [.edit(0, 30)], [0: 30, 1: 11], [0]),
+        Meeting("by path, replaced, then renamed", [.put(0, 20)], [0: 20, 1: 11], [.move(0, to: 2)], [2: 20, 1: 11], []),
+        Meeting("by path, renamed, then edited", [.move(0, to: 2)], [2: 10, 1: 11], [.edit(0, 30)], [0: 30, 2: 10, 1: 11], [0]),
+        Meeting("by path, both remove it", [.remove(0)], [1: 11], [.remove(0)], [1: 11], [0]),
+        Meeting("by path, both rename it", [.move(0, to: 2)], [2: 10, 1: 11], [.move(0, to: 3)], [2: 10, 3: 10, 1: 11], [3]),
+        Meeting("by path, another put in its place, then removed", [.move(1, to: 0)], [0: 11], [.remove(0)], [:], [0]),
+    ]
+
+    private static let byInode = [
         Meeting("both edit it", [.edit(0, 20)], [0: 20, 1: 11], [.edit(0, 30)], [0: 30, 1: 11], [0]),
         Meeting("edited, then renamed", [.edit(0, 20)], [0: 20, 1: 11], [.move(0, to: 2)], [2: 20, 1: 11], []),
         Meeting("renamed, then edited", [.move(0, to: 2)], [2: 10, 1: 11], [.edit(0, 30)], [2: 30, 1: 11], []),
@@ -64,7 +82,7 @@ import Testing
                 number, at: Int64(version) * 10 + 5, version: version,
                 conflicts: conflicts.map { ToldConflict(path: Client.path($0), losing: losing) },
                 isEmpty: false)
-            versions.append(VolumeChecker.Version(number: version, commit: number, files: files))
+            versions.append(VolumeChecker.Version(number: version, commit: number, files: files, isMergedByPath: meeting.isByPath))
         }
         commit([.put(0, 10), .put(1, 11)], base: 0, [0: 10, 1: 11], [])
         commit(meeting.others, base: 1, meeting.head, [])

@@ -23,8 +23,11 @@ extension NamespaceState {
         return summary
     }
 
-    /// Unresolved conflicts, oldest first.
-    package func conflictSummaries(limit: Int) -> [ConflictSummary] { conflictLog.records.prefix(max(limit, 0)).map(ConflictSummary.init) }
+    /// Unresolved conflicts, oldest first. If there are more than `limit`, those that keep no version are left out first.
+    package func conflictSummaries(limit: Int) -> [ConflictSummary] {
+        let byImportance = conflictLog.records.filter(\.keepsVersion) + conflictLog.records.filter { !$0.keepsVersion }
+        return byImportance.prefix(max(limit, 0)).sorted { $0.id < $1.id }.map(ConflictSummary.init)
+    }
 }
 
 extension ConflictSummary {

@@ -89,7 +89,8 @@ extension NamespaceState {
                 hint: "fetch the losing content with `atoll volume get --at`, and upload it")
         }
         let (base, work) = (try tree(at: origin), try tree(at: conflict.version))
-        var changes = VolumeChanges.between(base: base, staged: work, version: origin, form: .separating) { base.inode($0) != nil }
+        let form: VolumeChanges.Form = info.flags.contains(.byPath) ? .byPath : .separating
+        var changes = VolumeChanges.between(base: base, staged: work, version: origin, form: form) { base.inode($0) != nil }
         changes.renumber(id: { base.inode($0) == nil ? InodeID($0.rawValue | InodeID.provisionalBit) : $0 }, edit: { _, edit in edit })
         let reply = try commit(changes, info, context)
         conflictLog.remove(conflict.id)

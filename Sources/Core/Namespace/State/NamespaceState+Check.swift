@@ -96,6 +96,8 @@ private struct TreeCheck {
             {
                 lists[id, default: 0] += key.name == AccessControlList.accessName ? 1 : 2
             }
+        // The first place of a directory that a session has renamed.
+        case (.link, .link) where key.inodeID.isProvisional && tree.inode(key.inodeID)?.isDirectory == true: break
         case (.link, .link):
             linkRecords[id, default: 0] += 1
             if tree.entry(EntryName(linkKey: key).directory, EntryName(linkKey: key).name)?.inode != key.inodeID {

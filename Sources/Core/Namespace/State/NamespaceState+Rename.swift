@@ -30,6 +30,7 @@ extension NamespaceState {
         try requireMovable(id, inode, source, target, context)
         if let existing { try requireReplaceable(existing, by: inode, target, context) }
         let stamp = stamp(context)
+        if isSession, inode.isDirectory { tree.rememberFirstPlace(of: id) }
         if existing != nil { _ = tree.detach(to, stamp) }
         _ = tree.detach(from, stamp)
         tree.attach(id, at: to, stamp)
@@ -45,6 +46,7 @@ extension NamespaceState {
         try requireMovable(id, inode, source, target, context)
         try requireMovable(existing.inode, other, target, source, context)
         let stamp = stamp(context)
+        if isSession { for renamed in [id, existing.inode] { tree.rememberFirstPlace(of: renamed) } }
         _ = tree.detach(source.name, stamp)
         _ = tree.detach(target.name, stamp)
         tree.attach(id, at: target.name, stamp)

@@ -83,7 +83,7 @@ package struct OpenFiles: Sendable {
     package mutating func willMove(from staged: NamespaceTree, renumbering: [VolumeCommit.Renumbering]) {
         var moved = OrderedTable<InodeID, File>()
         for (id, file) in files {
-            let number = id.isProvisional ? renumbering.first { $0.provisional == id }?.real ?? id : id
+            let number = renumbering.number(of: id)
             moved[number] = File(writers: file.writers, wasSettled: file.settled?.inode(id)?.editID == staged.inode(id)?.editID)
         }
         files = moved

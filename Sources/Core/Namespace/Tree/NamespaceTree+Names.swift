@@ -60,6 +60,7 @@ extension NamespaceTree {
             }
             return found
         }
+        guard !inode.isDirectory else { return [] }
         var found: [EntryName] = []
         records.forEach(from: NamespaceKey(id, .link), to: NamespaceKey(id, .entry)) { key, _ in
             found.append(EntryName(linkKey: key))

@@ -14,6 +14,7 @@ struct ChangeIndex {
     private var changeIndex: [UInt64: Int] = [:]
     private var hintIndex: [UInt64: Int] = [:]
     private var patchIndex: [UInt64: Int] = [:]
+    private var equivalentIndex: [UInt64: Int] = [:]
     private var named: [UInt64: Bool] = [:]
 
     /// Throws for changes that no session writes, so that a merge need not check them.
@@ -26,6 +27,7 @@ struct ChangeIndex {
     func change(of id: InodeID) -> InodeChange? { changeIndex[id.rawValue].map { changes.inodes[$0] } }
     func hint(of id: InodeID) -> DirectoryHint? { hintIndex[id.rawValue].map { changes.directories[$0] } }
     func patch(of id: InodeID) -> ExtentPatch? { patchIndex[id.rawValue].map { changes.patches[$0] } }
+    func equivalent(of id: InodeID) -> EquivalentFile? { equivalentIndex[id.rawValue].map { changes.equivalents[$0] } }
 
     /// Whether the session gave a name to this object of the volume.
     func isNamed(_ id: InodeID) -> Bool { named[id.rawValue] != nil }
@@ -68,6 +70,10 @@ struct ChangeIndex {
             }
         }
         try validatePatches()
+        for origin in changes.origins where !origin.id.isProvisional || !isKnown(origin.id) || origin.names.isEmpty {
+            throw malformed(origin.id, "an origin without a new directory")
+        }
+        for (index, equivalent) in changes.equivalents.enumerated() { equivalentIndex[equivalent.id.rawValue] = index }
     }
 
     /// Fails with ENODATA, which no other step does, if the content that a patch applies to is no longer retained.

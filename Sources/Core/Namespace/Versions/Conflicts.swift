@@ -29,22 +29,49 @@ package enum ConflictReason: UInt32, Sendable, Hashable, CaseIterable {
     case fenced = 12
     /// Both gave the name to something; the earlier commit's directory has moved to a free name. Requires feature level 16.
     case directoryMoved = 13
+    /// The later commit removed a path that no longer had that object. This and the following require feature level 20.
+    case removedTwice = 14
+    /// The later commit renamed a path that no longer had that object.
+    case notRenamed = 15
+    /// The later commit added to a directory that the earlier had renamed; the entries are under the new name.
+    case directoryFollowed = 16
+    /// Both created the directory, with different permissions or extended attributes; the earlier ones stay.
+    case attributesDiffer = 17
+    /// The later commit changed a file whose names no longer refer to one file, or are not all of its names.
+    case linksDiffer = 18
+    /// The later commit set attributes of a path that no longer had that object.
+    case attributesDropped = 19
+    /// The later commit changed the time of a file, but not the bytes that it saw; the earlier commit's content stays.
+    case touchedAfterEdit = 20
+    /// As `directoryMoved`, to a name that begins with a dot.
+    case directoryHidden = 21
 
     var setsAside: Bool { self == .outdated || self == .fenced }
+
+    /// Whether the later commit has left the earlier one's files and names as they were.
+    var isHarmless: Bool { [.removedTwice, .notRenamed, .attributesDiffer, .attributesDropped, .touchedAfterEdit].contains(self) }
 
     package var sentence: String {
         switch self {
         case .bothEdited: "modified by both commits; the later change wins"
         case .deletedAfterEdit: "removed or replaced after another commit modified it"
-        case .editedAfterDelete: "modified after another commit removed it; restored"
+        case .editedAfterDelete: "changed after another commit removed or renamed it; restored"
         case .nameTaken: "both commits used this name for different files; the later commit wins"
         case .directoryKept: "not removed because another commit added entries to it"
-        case .directoryRestored: "restored because entries were added after another commit removed it"
+        case .directoryRestored: "restored because its entries were changed after another commit removed or renamed it"
         case .renamedTwice: "renamed by both commits; the later rename wins"
         case .directoryCycle: "not moved because another commit moved its new parent into it"
         case .contentGone: "not restored because its content is no longer retained"
         case .removedAfterRename: "removed under its old name; kept under the new name from another commit"
         case .directoryMoved: "both commits used this name; the earlier one's directory is now beside it, as NAME.conflict-vN"
+        case .directoryHidden: "both commits used this name; the earlier one's directory is now beside it, as .NAME.conflict-vN"
+        case .removedTwice: "not removed because another commit had already removed or renamed it"
+        case .notRenamed: "not renamed because another commit had already removed or renamed it"
+        case .directoryFollowed: "renamed by another commit; the added entries are under its new name"
+        case .attributesDiffer: "created by both commits with different owners or permissions; the earlier ones stay"
+        case .linksDiffer: "changed after another commit changed its hard links; its names may now differ in content"
+        case .attributesDropped: "attributes not set because another commit removed or renamed it"
+        case .touchedAfterEdit: "touched or rewritten unchanged after another commit modified it; that commit's content stays"
         case .outdated: "set aside: recovered after others had changed the same directories"
         case .fenced: "set aside: another mount had become the exclusive writer"
         }
@@ -53,7 +80,7 @@ package enum ConflictReason: UInt32, Sendable, Hashable, CaseIterable {
 
 /// A conflict that a commit met, and what lost.
 package struct ConflictRecord: Hashable, Sendable {
-    /// Grows; 0 where nothing lost and nothing is kept.
+    /// Grows; 0 if the conflict is not listed.
     package var id: UInt64
     /// Of a path that is longer than 65,536 bytes the end.
     package var path: [UInt8]
@@ -69,6 +96,9 @@ package struct ConflictRecord: Hashable, Sendable {
     package var base: VersionID?
 
     package static let pathBytes = 65_536
+
+    /// Whether the volume keeps a version for it.
+    package var keepsVersion: Bool { losing != nil || base != nil }
 
     package struct Losing: Hashable, Sendable {
         package let version: VersionID
@@ -92,8 +122,8 @@ package enum ConflictResolution: Hashable, Sendable {
     case apply(CommitInfo)
 }
 
-/// The conflicts in which something lost and that nobody has resolved, oldest first. The oldest go
-/// when there are too many: they were answered to the commit and are in the history while it lasts.
+/// The conflicts that nobody has resolved, oldest first. The oldest go when there are too many: they were answered to the commit and
+/// are in the history while it lasts. Those that lose nothing are counted apart, so they never push out one that keeps a version.
 /// Changes that were set aside exist nowhere else, so their records never go by themselves, and have their own limit.
 package struct ConflictLog: Sendable {
     static let setAsideMax = 1_000
@@ -118,16 +148,33 @@ package struct ConflictLog: Sendable {
         return lastID
     }
 
+    /// Gives ids to the first `limit` conflicts that lose nothing. One that is listed already keeps its record, because a mount that has
+    /// not reloaded may repeat it with every commit.
+    mutating func list(withoutLoss conflicts: inout [ConflictRecord], limit: UInt32) {
+        let positions = conflicts.indices.filter { !conflicts[$0].keepsVersion }.prefix(Int(limit))
+        guard !positions.isEmpty else { return }
+        var listed: [[UInt8]: [ConflictRecord]] = [:]  // looked up only
+        for record in records where !record.keepsVersion { listed[record.path, default: []].append(record) }
+        for position in positions {
+            let conflict = conflicts[position]
+            conflicts[position].id = listed[conflict.path]?.first { $0.reason == conflict.reason }?.id ?? append(conflict, limit: limit)
+        }
+    }
+
     /// Call after a commit's records have been appended.
     mutating func trim(to limit: UInt32) {
-        var surplus = records.count - setAsideCount - Int(limit)
-        while surplus > 0, records[0].base == nil {
-            records.removeFirst()
-            surplus -= 1
+        guard records.count - setAsideCount > Int(limit) else { return }
+        for keepsVersion in [true, false] {
+            let isCounted = { (record: ConflictRecord) in record.base == nil && record.keepsVersion == keepsVersion }
+            var surplus = records.count(where: isCounted) - Int(limit)
+            while surplus > 0, isCounted(records[0]) {
+                records.removeFirst()
+                surplus -= 1
+            }
+            guard surplus > 0 else { continue }
+            let last = records.filter(isCounted)[surplus - 1].id
+            records.removeAll { isCounted($0) && $0.id <= last }
         }
-        guard surplus > 0 else { return }
-        let last = records.filter { $0.base == nil }[surplus - 1].id
-        records.removeAll { $0.base == nil && $0.id <= last }
     }
 
     package subscript(_ id: UInt64) -> ConflictRecord? { records.first { $0.id == id } }

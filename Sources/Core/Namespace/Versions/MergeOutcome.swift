@@ -16,6 +16,10 @@ struct MergeOutcome {
 extension NamespaceState {
     /// Merges `changes` onto the live tree, by the rules of their form.
     func merging(_ changes: VolumeChanges, _ stamp: Stamp) throws(NamespaceError) -> MergeOutcome {
+        if changes.form == .byPath {
+            var merge = try PathMerge(state: self, changes: changes, stamp: stamp)
+            return try merge.run()
+        }
         var merge = try VolumeMerge(state: self, changes: changes, stamp: stamp)
         return try merge.run()
     }

@@ -116,6 +116,13 @@ package struct PublishedObjects: Sendable {
         base: NamespaceTree, staged: NamespaceTree, version: VersionID, latest: NamespaceTree, form: VolumeChanges.Form = .original
     ) -> VolumeChanges {
         var changes = VolumeChanges.between(base: base, staged: staged, version: version, form: form) { !volumeID($0).isProvisional }
+        if form == .byPath {
+            changes.describeChangedFiles(base: base, staged: staged, latest: latest) {
+                latest.inode(volumeID($0))?.editID == volumeEdit($0, $1)
+            }
+            changes.renumber(id: volumeID, edit: volumeEdit)
+            return changes
+        }
         // The merge restores a file that others have deleted from `version`, which may lack it too: send its content along.
         for index in changes.inodes.indices {
             let change = changes.inodes[index]
@@ -181,11 +188,16 @@ package struct PublishedObjects: Sendable {
                 continue
             }
             if inode.isDirectory, before?.editID == inode.editID { continue }
-            let real = before == nil ? assigned[id.rawValue] ?? id.stableNumber ?? id : volumeID(id)
+            // A merge by path gives a written file another inode if another commit has renamed its old one.
+            let known = before == nil ? id : volumeID(id)
+            let real = assigned[known.rawValue] ?? (before == nil ? id.stableNumber : nil) ?? known
             if inode.isDirectory, before == nil { newDirectories.append((id, real)) }
             // Where another's content survived the merge, the old fingerprint stays, so that overwriting it later is a conflict.
             let ours = result.inode(real).flatMap {
-                inode.isDirectory || ($0.size == inode.size && $0.modified == inode.modified) ? $0 : nil
+                let isOurs =
+                    before == nil
+                    ? $0.size == inode.size && $0.modified == inode.modified : published.hasSameContent(id, as: real, in: result)
+                return inode.isDirectory || isOurs ? $0 : nil
             }
             guard ours != nil || id.isProvisional else { continue }
             let edit = ours?.editID ?? before.map { volumeEdit(id, $0.editID) } ?? 0

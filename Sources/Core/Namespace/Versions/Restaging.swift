@@ -23,7 +23,7 @@ extension NamespaceState {
     /// for the work of another.
     package func restaging(
         _ staged: NamespaceState, since published: NamespaceTree, base: NamespaceTree, commit: [VolumeCommit.Renumbering],
-        context: CommandContext
+        byPath: Bool = false, context: CommandContext
     ) throws(NamespaceError) -> Restaging {
         var real: [UInt64: InodeID] = [:]
         var taken: [UInt64: Bool] = [:]
@@ -38,7 +38,7 @@ extension NamespaceState {
                     hint: "commit again: what others have is kept as conflicts")
             }
         }
-        var rest = VolumeChanges.between(base: published, staged: staged.tree, version: version) {
+        var rest = VolumeChanges.between(base: published, staged: staged.tree, version: version, form: byPath ? .byPath : .original) {
             !$0.isProvisional || real[$0.rawValue] != nil
         }
         let fingerprints = Fingerprints(published: published, base: base, now: tree, real: real)
@@ -46,6 +46,15 @@ extension NamespaceState {
         var fresh = session()
         // Numbers of the old session are never given to something else in the new one.
         fresh.nextInode = max(fresh.nextInode, staged.nextInode)
+        if byPath {
+            let stamp = fresh.stamp(context)
+            let outcome = try fresh.merging(rest, stamp)
+            // Only a commit can list a conflict and keep what loses.
+            guard outcome.conflicts.isEmpty, outcome.overlaps.isEmpty else {
+                throw NamespaceError(.conflict, object: "session", cause: "others have changed what it has staged", hint: "commit again")
+            }
+            return Restaging(session: outcome.state, renumbering: commit + outcome.renumbering, conflicts: [])
+        }
         let revived = rest.revive(from: staged.tree, fingerprints, next: &fresh.nextInode)
         guard !rest.isEmpty else { return Restaging(session: fresh, renumbering: commit + revived, conflicts: []) }
         let stamp = fresh.stamp(context)
@@ -73,6 +82,8 @@ struct Fingerprints {
     func edit(_ id: InodeID, staged edit: UInt64) -> UInt64 {
         let isOwn = real[id.rawValue] != nil || published.inode(id)?.editID != base.inode(id)?.editID
         guard isOwn, let current = now.inode(self.id(id)) else { return edit }
+        // Another's content may have survived the merge. Overwriting it later must be a conflict.
+        guard current.isDirectory || published.hasSameContent(id, as: self.id(id), in: now) else { return base.inode(id)?.editID ?? 0 }
         return current.editID
     }
 }
@@ -100,6 +111,10 @@ extension VolumeChanges {
             if isEdit, inodes[index].inode.editID == inodes[index].base!.editID { inodes[index].inode.editID &+= 1 }
         }
         for index in times.indices { times[index].id = number(times[index].id) }
+        for index in origins.indices {
+            (origins[index].id, origins[index].ancestor) = (number(origins[index].id), number(origins[index].ancestor))
+        }
+        for index in equivalents.indices { equivalents[index].id = number(equivalents[index].id) }
         for index in directories.indices {
             directories[index].id = number(directories[index].id)
             directories[index].name = place(directories[index].name)

@@ -64,7 +64,10 @@ extension NamespaceState {
         case .restore(let path, let info):
             try Self.validate(info)
             if let refusal = writers.refusal(of: info.claim) { throw refusal }
-            guard let losing = conflict.losing else { preconditionFailure("the log keeps conflicts in which something lost") }
+            guard let losing = conflict.losing else {
+                throw NamespaceError(
+                    .invalid, object: "conflict \(id)", cause: "it lost nothing that could be restored", hint: "dismiss it")
+            }
             let source = try tree(at: losing.version)
             let target = path ?? conflict.path + Array(".conflict-\(losing.version)".utf8)
             let (directory, name) = try tree.walkToParent(target, credentials: context.enforced)

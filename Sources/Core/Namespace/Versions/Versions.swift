@@ -15,6 +15,8 @@ package struct CommitInfo: Hashable, Sendable {
         static var isSetAside: Flags { Flags(rawValue: 8) }
         /// The changes are set aside if they conflict with those of others. Requires feature level 17.
         package static var yields: Flags { Flags(rawValue: 32) }
+        /// Of a version: its commit was merged by path. Changes that were set aside are applied so if it is set. Requires feature level 20.
+        package static var byPath: Flags { Flags(rawValue: 64) }
     }
 
     /// Refuse, with the paths, where anyone else changed what this commit changes.
@@ -60,7 +62,7 @@ extension CommitInfo: XDRCodable {
         let word = try reader.uint32()
         let hasClaim = word & Self.claimBit != 0
         let claim: UInt64 = hasClaim ? try reader.uint64() : 0
-        guard word < 2 * Flags.yields.rawValue, hasClaim == (claim != 0) else {
+        guard word < 2 * Flags.byPath.rawValue, hasClaim == (claim != 0) else {
             throw .badValue(what: "flags of a commit", value: UInt64(word))
         }
         self.init(

@@ -14,9 +14,19 @@ extension VolumeChanges {
         var builder = ChangeBuilder(base: base, staged: staged, separates: form.separates)
         for difference in staged.records.differences(from: base.records) { builder.take(difference) }
         builder.finishInode()
-        var changes = VolumeChanges(
-            base: version, entries: builder.entries, inodes: builder.inodes, directories: builder.hints(isPublished))
+        var changes = VolumeChanges(base: version, entries: builder.entries, inodes: builder.inodes)
         changes.form = form
+        // A merge by path must also find the directories whose attributes have changed, and those in which renamed ones were created.
+        var others: [InodeID] = []
+        for change in builder.inodes where form == .byPath && change.inode.isDirectory {
+            if change.base != nil {
+                others.append(change.id)
+            } else if let origin = staged.origin(of: change.id, since: base) {
+                changes.origins.append(origin)
+                others.append(origin.ancestor)
+            }
+        }
+        changes.directories = builder.hints(isPublished, including: others)
         if form.isIncremental { changes.times = builder.times }
         return changes
     }
@@ -104,8 +114,8 @@ private struct ChangeBuilder {
     }
 
     /// The directories of the base in which names changed or changed files lie, and all above them.
-    func hints(_ isPublished: (InodeID) -> Bool) -> [DirectoryHint] {
-        var wanted: [InodeID] = []
+    func hints(_ isPublished: (InodeID) -> Bool, including others: [InodeID]) -> [DirectoryHint] {
+        var wanted = others
         for entry in entries { wanted.append(entry.name.directory) }
         for inode in inodes { for name in inode.names { wanted.append(name.directory) } }
         var found: [UInt64: DirectoryHint] = [:]

@@ -21,11 +21,13 @@ package struct VolumeChanges: Hashable, Sendable {
         /// As the last two, with `InodeChange.unchanged`. A directory that loses its name keeps its files. They require feature level 16.
         case separating = 6
         case conditionalSeparating = 7
+        /// Merged by `PathMerge`, with `origins` and `equivalents`. It needs no conditional variant. Requires feature level 20.
+        case byPath = 8
 
         package var isIncremental: Bool { self != .original }
         var isConditional: Bool { self == .conditional || self == .conditionalKeepingLinks || self == .conditionalSeparating }
         var keepsLinks: Bool { self == .keepingLinks || self == .conditionalKeepingLinks || separates }
-        var separates: Bool { self == .separating || self == .conditionalSeparating }
+        var separates: Bool { self == .separating || self == .conditionalSeparating || self == .byPath }
     }
 
     package var form = Form.original
@@ -42,6 +44,9 @@ package struct VolumeChanges: Hashable, Sendable {
     package var patches: [ExtentPatch] = []
     /// One for each object of the base whose change time differs.
     package var times: [SessionTimes] = []
+    /// One for each new directory that the session has renamed.
+    var origins: [DirectoryOrigin] = []
+    var equivalents: [EquivalentFile] = []
 
     package init(base: VersionID, entries: [EntryChange] = [], inodes: [InodeChange] = [], directories: [DirectoryHint] = []) {
         self.base = base
@@ -148,6 +153,9 @@ extension VolumeChanges: XDRCodable {
         guard form.isIncremental else { return }
         writer.write(patches)
         writer.write(times)
+        guard form == .byPath else { return }
+        writer.write(origins)
+        writer.write(equivalents)
     }
     package init(from reader: inout XDRReader) throws(XDRError) {
         let version = try reader.uint32()
@@ -157,6 +165,9 @@ extension VolumeChanges: XDRCodable {
         guard form.isIncremental else { return }
         patches = try reader.array()
         times = try reader.array()
+        guard form == .byPath else { return }
+        origins = try reader.array()
+        equivalents = try reader.array()
     }
 }
 

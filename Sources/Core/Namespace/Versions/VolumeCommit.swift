@@ -5,7 +5,7 @@ package struct VolumeCommit: Hashable, Sendable {
     /// The version that it made; the latest one where there was nothing to commit.
     package var version: VersionID
     package var digest: Digest
-    /// What the session's provisional inodes are now, ordered by the provisional id.
+    /// The new numbers of the session's new objects, and of written files that needed another inode. Ordered by the old number.
     package var renumbering: [Renumbering]
     package var conflicts: [ConflictRecord]
     package var filesChanged: UInt64
@@ -20,8 +20,13 @@ package struct VolumeCommit: Hashable, Sendable {
         }
     }
 
-    /// The most conflicts that an answer lists; the log has those in which something lost.
+    /// The most conflicts that an answer lists.
     package static let maximumConflicts = 10_000
+}
+
+extension [VolumeCommit.Renumbering] {
+    /// The entries may be those of consecutive commits, each of which has given the object another number.
+    package func number(of id: InodeID) -> InodeID { reduce(id) { $1.provisional == $0 ? $1.real : $0 } }
 }
 
 extension VolumeCommit: XDRCodable {
@@ -54,7 +59,7 @@ extension VolumeCommit.Renumbering: XDRCodable {
 }
 
 extension NamespaceState {
-    /// Merges a session's changes onto the latest version: see `VolumeMerge`.
+    /// Merges a session's changes onto the latest version: see `PathMerge`.
     mutating func commit(_ changes: VolumeChanges, _ info: CommitInfo, _ context: CommandContext) throws(NamespaceError) -> NamespaceReply {
         guard !isSession else { throw NamespaceError(.invalid, object: "session", cause: "a session commits to the volume, not to itself") }
         try Self.validate(info)
@@ -72,7 +77,7 @@ extension NamespaceState {
                 return .committed(try state.setAside(changes, for: reason, info, stamp))
             }
             let outcome = try (withdrawn ?? state).merging(changes, stamp)
-            if info.flags.contains(.yields), !info.ifUnchanged, !outcome.conflicts.isEmpty {
+            if info.flags.contains(.yields), !info.ifUnchanged, outcome.conflicts.contains(where: { !$0.reason.isHarmless }) {
                 return .committed(try state.setAside(changes, for: .outdated, info, stamp))
             }
             let refused = outcome.conflicts.map(\.path) + outcome.overlaps
@@ -85,6 +90,8 @@ extension NamespaceState {
             }
             try outcome.state.requireWithinLimits(since: state)
             state = outcome.state
+            var info = info
+            if changes.form == .byPath { info.flags.insert(.byPath) }
             return .committed(state.publish(outcome, info, context))
         }
     }
@@ -105,6 +112,7 @@ extension NamespaceState {
                 conflicts[index].id = conflictLog.append(conflicts[index], limit: settings.conflictsKept)
             }
         }
+        if info.flags.contains(.byPath) { conflictLog.list(withoutLoss: &conflicts, limit: settings.conflictsKept) }
         if conflicts.contains(where: { $0.id > 0 }) { conflictLog.trim(to: settings.conflictsKept) }
         let record = seal(info, time: context.time, filesChanged: outcome.filesChanged, bytesAdded: outcome.bytesAdded)
         return VolumeCommit(
@@ -141,7 +149,11 @@ extension VolumeCommit {
     /// A commit wins every name that it gives, so each new object is found by its name.
     package init(recovering record: VersionRecord, from published: NamespaceTree, base: NamespaceTree) {
         func real(_ id: InodeID) -> InodeID? {
-            guard id.isProvisional else { return id }
+            guard id.isProvisional else {
+                // A merge by path may have used another directory.
+                guard record.info.flags.contains(.byPath), let name = published.names(of: id).first else { return id }
+                return record.tree.entry(atPathOf: name, in: published)?.inode ?? id
+            }
             guard let name = published.names(of: id).first, let directory = real(name.directory),
                 let found = record.tree.entry(directory, name.name), found.type == published.inode(id)?.type
             else { return nil }

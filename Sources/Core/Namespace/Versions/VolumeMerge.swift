@@ -1,6 +1,6 @@
 import Primitives
 
-/// Merges what a session changed onto the latest version of a volume.
+/// The merge of the forms before `byPath`. Logs of earlier versions replay through it, so its results must never change.
 ///
 /// The rules, per file: the last commit wins, and what it overwrites is a conflict with the losing
 /// version kept. Inodes have an identity across versions, so a rename on one side and a change of

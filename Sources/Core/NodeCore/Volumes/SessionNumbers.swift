@@ -63,6 +63,9 @@ struct SessionNumbers {
         show(number, as: takeFreshNumber())
     }
 
+    /// For an object of the volume whose number the client knows as that of another.
+    mutating func giveFreshNumber(to id: InodeID) { if shown[id] == nil { show(id, as: takeFreshNumber()) } }
+
     mutating func takeFreshNumber() -> InodeID {
         fresh += 1
         return InodeID(fresh)

@@ -108,7 +108,7 @@ struct VolumeSession {
     /// The change set that publishes `tree`. `latest` is the newest tree of the volume on this node.
     func changeSet(to tree: NamespaceTree, latest: NamespaceTree?) -> VolumeChanges {
         var changes: VolumeChanges =
-            published.isEmpty && origin.ownVersions.isEmpty
+            published.isEmpty && origin.ownVersions.isEmpty && commitForm != .byPath
             ? .between(base: base, staged: tree, version: version, form: commitForm)
             : published.changes(base: base, staged: tree, version: version, latest: latest ?? base, form: commitForm)
         // Stable numbers prove that the cluster's level allows the incremental form, even if this node's catalog lags behind.

@@ -148,7 +148,7 @@ extension World {
         let back = record.info.message.split(separator: "rollback to v").last.flatMap { UInt64($0) }
         return VolumeChecker.Version(
             number: record.id.rawValue, commit: commit, files: values(in: record.tree),
-            rollback: record.info.message.hasPrefix("rollback") ? back : nil)
+            rollback: record.info.message.hasPrefix("rollback") ? back : nil, isMergedByPath: record.info.flags.contains(.byPath))
     }
 
     /// Of the machines that are up, what the one has that has applied most.

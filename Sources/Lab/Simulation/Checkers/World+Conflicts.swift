@@ -17,7 +17,7 @@ struct LostFile {
 extension World {
     mutating func seekLost(_ index: Int, _ receipt: CommitReceipt) {
         guard clients[index].plan.recoverPercent > 0, clients[index].chance.below(100) < clients[index].plan.recoverPercent else { return }
-        for conflict in receipt.conflicts where conflict.index > 0 {
+        for conflict in receipt.conflicts where conflict.index > 0 && conflict.losingVersion.rawValue > 0 {
             guard let file = (0..<clients[index].plan.files).first(where: { Client.path($0) == conflict.path }) else { continue }
             clients[index].lost = LostFile(index: conflict.index, version: conflict.losingVersion.rawValue, file: file)
             return leaveSession(index)

@@ -84,7 +84,8 @@ extension VolumeCommitter {
             throw .failure(node.unsupported(.fencing, operation: operation.name, object: operation.object))
         }
         if !progress.hasBegun(Step(.propose)) { try CommitDurability.requireAllRegions(session, node) }
-        let info = CommitInfo(author: node.settings.region.name, message: "apply conflict \(conflict)")
+        var info = CommitInfo(author: node.settings.region.name, message: "apply conflict \(conflict)")
+        if node.supports(.pathMerges) { info.flags.insert(.byPath) }
         let applied = try NamespaceProposer.propose(
             .resolveConflict(id: conflict, .apply(info)), session, operation, Step(.propose), &node, &progress)
         guard case .committed(let commit) = applied.result else { throw .unexpected(operation) }

@@ -184,7 +184,8 @@ extension VolumeSession {
     {
         guard !staged.tree.records.isIdentical(to: pending.tree.records) else { return move(to: latest, renumbering: commit.renumbering) }
         guard
-            let carried = try? latest.restaging(staged, since: pending.tree, base: base, commit: commit.renumbering, context: context)
+            let carried = try? latest.restaging(
+                staged, since: pending.tree, base: base, commit: commit.renumbering, byPath: commitForm == .byPath, context: context)
         else { return nil }
         let published = Set(pending.placed)
         let copies = placements.filter { !published.contains($0) }

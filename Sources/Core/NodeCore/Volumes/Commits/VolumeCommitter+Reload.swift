@@ -99,6 +99,11 @@ extension VolumeSession {
         let renumbering = published.renumbering(into: state.tree) + renumbering
         moveHandles(renumbering, before: before)
         numbers?.rename(renumbering)
+        for entry in renumbering {
+            // Another commit has renamed a file that this session has written under its old name. They must not show one number.
+            let old = entry.provisional.committed
+            if old != entry.real, !old.isProvisional, state.tree.inode(old)?.isDirectory == false { numbers?.giveFreshNumber(to: old) }
+        }
         reloads += 1
         journal?.loaded = nil
         base = state.tree
@@ -122,9 +127,7 @@ extension VolumeSession {
                     if handle.pinned == nil, numbers == nil { handle.pinned = before }
                     return
                 }
-                if let inode = handle.inode, inode.isProvisional, let renamed = renumbering.first(where: { $0.provisional == inode }) {
-                    handle.inode = renamed.real
-                }
+                handle.inode = handle.inode.map(renumbering.number(of:))
             }
         }
     }

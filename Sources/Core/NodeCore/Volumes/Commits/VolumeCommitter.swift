@@ -22,6 +22,7 @@ enum VolumeCommitter {
         if node.supports(.mergedLinks) { form = options.ifUnchanged ? .conditionalKeepingLinks : .keepingLinks }
         if node.supports(.separateMerges), node.settings.mutant != .attributesMergedWithContent {
             form = options.ifUnchanged ? .conditionalSeparating : .separating
+            if node.supports(.pathMerges) { form = .byPath }
         }
         let sendsPatches = form.isIncremental && !progress.commitsWholeContent
         _ = volumes.update(session.id) {

@@ -38,9 +38,11 @@ struct VolumeModel {
         set(files, version.number)
     }
 
-    private mutating func newFile(_ value: UInt64) -> VolumeFile {
+    private mutating func newFile(_ value: UInt64) -> VolumeFile { VolumeFile(identity: newIdentity(), value: value) }
+
+    mutating func newIdentity() -> UInt64 {
         identities += 1
-        return VolumeFile(identity: identities, value: value)
+        return identities
     }
 
     mutating func set(_ files: VolumeFiles, _ version: UInt64) {
