@@ -1,0 +1,125 @@
+import Foundation
+import Namespace
+import Primitives
+import Testing
+
+/// The rule of docs/reference/merges.md, on seeded sessions of system calls that rarely reload.
+@Suite struct MergeRuleTests {
+    private enum Clause: CaseIterable {
+        /// A silent merge gives the result of replaying the calls by path.
+        case replay
+        /// Content that the session never saw under a path is destroyed only by a conflict that keeps it.
+        case unseenContent
+        case listed
+        /// What the session has written is published.
+        case lastCommitWins
+        /// There is no conflict where others have changed none of the session's paths.
+        case noFalseConflict
+    }
+
+    private struct Commit {
+        let seen: PlainTree
+        let calls: PathCalls
+        let latest: PlainTree
+        let result: PlainTree
+        let conflicts: [ConflictRecord]
+        let volume: NamespaceState
+    }
+
+    private static let batches = ProcessInfo.processInfo.environment["ATOLL_TEST_LONG"] == nil ? 6 : 400
+
+    /// `hidden` plants a fault: conflicts of that reason are not reported.
+    private func breaches(seed: UInt64, form: VolumeChanges.Form = .byPath, hidden: ConflictReason? = nil) throws -> [(Clause, String)] {
+        var generator = SeededGenerator(seed: seed)
+        let settings = NamespaceSettings(salt: seed, versionsKept: seed % 3 == 0 ? 1 : 100)
+        var (volume, serial) = (NamespaceState(settings: settings, time: WallTime(nanoseconds: 0)), 0)
+        var sessions: [Int: PublishedObjectsTests.Session] = [:]
+        var found: [(Clause, String)] = []
+        let undoes = seed % 4 == 3
+        for round in 0..<24 {
+            let host = generator.below(3)
+            if generator.below(3) == 0 { sessions[host] = nil }
+            var session = sessions[host] ?? .init(volume, "", seed: seed * 100 + UInt64(round), incremental: true)
+            session.form = form
+            // Some hosts load the volume now, and commit only after others have.
+            for other in 0..<3 where sessions[other] == nil && other != host {
+                sessions[other] = .init(volume, "", seed: seed * 100 + UInt64(round + 25 * (other + 1)), incremental: true)
+            }
+            let seen = try PlainTree(session.staged.tree)
+            var calls = PathCalls(on: seen, undoes: undoes)
+            for _ in 0...generator.below(round < 2 ? 20 : 8) {
+                serial += 1
+                calls.draw(&generator, serial: serial)
+            }
+            for call in calls.calls { try session.staged.perform(call, at: Int64(round * 2 + 1)) }
+            try #require(try PlainTree(session.staged.tree).listing() == calls.view.listing(), "the model differs after \(calls.calls)")
+            let latest = try PlainTree(volume.tree)
+            let conflicts = try session.commit(&volume, Int64(round * 2 + 2)).conflicts.filter { $0.reason != hidden }
+            sessions[host] = session
+            let commit = Commit(
+                seen: seen, calls: calls, latest: latest, result: try PlainTree(volume.tree), conflicts: conflicts, volume: volume)
+            for clause in Clause.allCases where try !(clause == .replay && undoes) && !holds(clause, commit) {
+                let parts: [Any] = [seen.listing(), calls.calls, latest.listing(), commit.result.listing(), conflicts.map(\.reason)]
+                let lines = zip(["seen", "calls", "latest", "result", "conflicts"], parts).map { "\($0): \($1)" }
+                found.append((clause, "seed \(seed), round \(round), \(clause)\n" + lines.joined(separator: "\n")))
+            }
+        }
+        return found
+    }
+
+    private func holds(_ clause: Clause, _ commit: Commit) throws -> Bool {
+        switch clause {
+        case .replay:
+            guard commit.conflicts.isEmpty else { return true }
+            var replayed = commit.latest
+            for (position, call) in commit.calls.calls.enumerated() where !replayed.apply(call) {
+                // A directory that is renamed within the commit does not need its first name.
+                return commit.calls.renamedMkdirs.contains(position)
+            }
+            return replayed.listing() == commit.result.listing()
+        case .unseenContent:
+            let surviving = commit.result.contents
+            return try commit.latest.subtree("").allSatisfy { path in
+                guard let content = commit.latest[path]?.content, !surviving.contains(content) else { return true }
+                let links = commit.latest.links(path)
+                return try links.contains { commit.seen[$0]?.content == content }
+                    || commit.conflicts.contains { conflict in
+                        guard let version = conflict.losing?.version else { return false }
+                        let told = "/" + String(decoding: conflict.path, as: UTF8.self)
+                        return try links.contains(told) && PlainTree(commit.volume.tree(at: version))[told]?.content == content
+                    }
+            }
+        case .listed:
+            return commit.conflicts.allSatisfy { commit.volume.conflictLog[$0.id]?.path == $0.path }
+        case .lastCommitWins:
+            return commit.calls.view.contents.subtracting(commit.seen.contents).isSubset(of: commit.result.contents)
+        case .noFalseConflict:
+            let isUntouched = commit.calls.calls.flatMap(\.paths).allSatisfy { path in
+                let parent = PlainTree.parent(path)
+                return commit.seen.listing(path) == commit.latest.listing(path)
+                    && commit.seen.isDirectory(parent) == commit.latest.isDirectory(parent)
+            }
+            return !isUntouched || commit.conflicts.isEmpty
+        }
+    }
+
+    @Test(arguments: 0..<batches) func theRuleHolds(batch: Int) throws {
+        for seed in UInt64(batch * 50)..<UInt64(batch * 50 + 50) {
+            if let breach = try breaches(seed: seed).first { Issue.record("\(breach.1)") }
+        }
+    }
+
+    @Test func theMergeByInodeBreaksIt() throws {
+        var missing: Set<Clause> = [.replay, .unseenContent, .listed]
+        for seed in 0..<UInt64(500) where !missing.isEmpty { missing.subtract(try breaches(seed: seed, form: .separating).map(\.0)) }
+        #expect(missing == [])
+    }
+
+    @Test(arguments: [
+        ConflictReason.bothEdited, .deletedAfterEdit, .editedAfterDelete, .nameTaken, .directoryKept, .directoryRestored, .removedTwice,
+        .notRenamed, .directoryFollowed, .attributesDropped, .directoryHidden,
+    ])
+    func aConflictThatIsNotReportedBreaksIt(reason: ConflictReason) throws {
+        #expect(try (0..<UInt64(2_000)).contains { try !breaches(seed: $0, hidden: reason).isEmpty })
+    }
+}
