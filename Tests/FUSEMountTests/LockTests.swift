@@ -33,6 +33,22 @@ import Testing
         #expect(held == 0)
     }
 
+    /// close(2) returns before RELEASE is handled, and the kernel may give the next open file the same owner number.
+    @Test(arguments: [UInt64(41), 42]) func aLockWaitsForTheReleaseBeforeIt(owner: UInt64) async throws {
+        let number = try await mount.lookup(NodeTable.root, Array("f".utf8)).number
+        let (open, next) = (try await mount.open(number, flags: O_RDWR).handle, try await mount.open(number, flags: O_RDWR).handle)
+        try await mount.lock(LockKey(node: number, kind: .file, owner: 41), through: open, whole, exclusive: true)
+        let first = file.state.withLock { $0.lockers }
+        mount.willRelease(open)
+        let locking = Task.immediate { [mount, file, whole] () async throws -> Set<HandleID> in
+            try await mount.lock(LockKey(node: number, kind: .file, owner: owner), through: next, whole, exclusive: true)
+            return file.state.withLock { $0.lockers }
+        }
+        await mount.release(open)
+        let holders = try await locking.value
+        #expect(holders.count == 1 && holders.isDisjoint(with: first) && held == 1)
+    }
+
     /// A program is ended while it closes a file, and the answer to the unlock is lost besides.
     @Test func aCloseThatIsGivenUp() async throws {
         let number = try await mount.lookup(NodeTable.root, Array("f".utf8)).number

@@ -10,11 +10,19 @@ final class NetworkLocks: FileLocks {
         var open: UInt64
     }
 
+    /// The owners whose open file has ended, while their locks are released.
+    private struct Ending: Sendable {
+        var owners: [(node: UInt64, handle: HandleID)] = []
+        let isOver = Flight()
+    }
+
     let memory: SharedMemory
     private let handles: LockHandles
     private let inodes: Inodes
     private let kernel: KernelCache
     private let owners = Mutex<[LockKey: Owner]>([:])
+    /// By open file. This lock is taken after that of `owners`.
+    private let endings = Mutex<[UInt64: Ending]>([:])
 
     init(_ calls: SessionCalls, _ inodes: Inodes, _ kernel: KernelCache, _ writer: FileWriter) {
         (self.inodes, self.kernel, handles) = (inodes, kernel, LockHandles(calls: calls, writer: writer))
@@ -118,15 +126,34 @@ final class NetworkLocks: FileLocks {
         if let owner = owners.withLock({ $0.removeValue(forKey: key) }) { await handles.release(owner.handle, of: key.node) }
     }
 
-    func willRelease(_ open: UInt64) {}
+    /// The owners end at once, because the kernel may give the next open file the same owner number.
+    func willRelease(_ open: UInt64) {
+        owners.withLock { owners in
+            for (key, owner) in owners.filter({ $0.value.open == open }) {
+                owners[key] = nil
+                endings.withLock { $0[open, default: Ending()].owners.append((node: key.node, handle: owner.handle)) }
+            }
+        }
+    }
 
     func release(through open: UInt64) async {
-        while let key = owners.withLock({ $0.first { $0.value.open == open }?.key }) { await release(key) }
+        willRelease(open)
+        guard let ending = endings.withLock({ $0[open] }) else { return }
+        for owner in ending.owners { await handles.release(owner.handle, of: owner.node) }
+        endings.withLock { $0[open] = nil }
+        ending.isOver.end()
     }
 
     func confirmsWrites(to number: UInt64) -> Bool { owners.withLock { $0.keys.contains { $0.node == number } } }
 
+    /// close(2) returns before the mount has handled RELEASE, so an attempt must not overtake the release of that file's locks.
+    private func awaitEndings(of number: UInt64) async throws(FileFailure) {
+        let earlier = endings.withLock { $0.values.filter { ending in ending.owners.contains { $0.node == number } } }
+        for ending in earlier { try await ending.isOver.wait(to: "lock") }
+    }
+
     private func handle(for request: LockRequest) async throws(FileFailure) -> HandleID {
+        try await awaitEndings(of: request.key.node)
         try await memory.share(request.key.node, writes: false)
         func known(_ owners: inout [LockKey: Owner]) -> HandleID? {
             owners[request.key]?.open = request.open
