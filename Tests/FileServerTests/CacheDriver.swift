@@ -3,7 +3,8 @@ import FileServer
 import Primitives
 import TestSupport
 
-/// `lifetime ms=`, `at ms=`, `learn inode= size=`, `entry name= inode=`, `see inode=`, `find name=`, `forget …`, `fill count=`.
+/// `lifetime ms=`, `at ms=`, `learn inode= size=`, `entry name= inode=`, `see inode=`, `find name=`, `forget …`, `fill count=`,
+/// `directory change=`, `change before= after=`.
 final class CacheDriver {
     private var caches = NFSCaches(lifetime: .seconds(3))
     private var now = Instant(nanoseconds: 1_000_000_000)
@@ -18,6 +19,13 @@ final class CacheDriver {
         case "learn":
             let value = Self.attributes(inode, size: UInt64(try command.integer("size", default: 0)))
             if name.isEmpty { caches.learn(value, now: now) } else { caches.learn(name, in: directory, value, now: now) }
+        case "directory":
+            var value = Self.attributes(directory, size: 0)
+            (value.type, value.changeID) = (.directory, UInt64(try command.integer("change")))
+            caches.learn(value, now: now)
+        case "change":
+            let (before, after) = (UInt64(try command.integer("before")), UInt64(try command.integer("after")))
+            caches.learn(DirectoryChange(directory: directory, before: before, after: after))
         case "see": return caches.attributes(of: inode, now: now).map { "size \($0.size)" } ?? "unknown"
         case "find": return caches.entry(name, in: directory, now: now).map { "\($0.inode) \($0.type.word)" } ?? "unknown"
         case "forget": if name.isEmpty { caches.forget(inode) } else { caches.forget(name, in: directory) }

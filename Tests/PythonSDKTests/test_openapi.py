@@ -54,7 +54,7 @@ def tour_cluster(api, cluster):
         api("GET", f"http://{api.address}{url}")
     wait_for(lambda: api("GET", "/regions").json()["pairs"])
     api("POST", "/gossip/keys/reload")
-    wait_for(lambda: api("GET", "/status").json()["feature_level"] >= 19)
+    wait_for(lambda: api("GET", "/status").json()["feature_level"] >= 20)
     api("POST", "/replicas/check")
     api("POST", "/groups/0/rebuild", expect=409)
     api("POST", "/recovery", content=struct.pack(">I", 1), headers=BINARY)
@@ -237,6 +237,7 @@ def tour_nfs(api):
         api.perform(holder, "lock", handle=held, start=0, length=5, exclusive=True)
     api.perform(waiter, "test_lock", handle=wanted, start=0, exclusive=True)
     api.perform(waiter, "lock", handle=wanted, start=0, exclusive=True, expect=423)
+    api.perform(api.open(url, ask_once=True), "make_directory", path="/changed")
     api("GET", f"{url}/nfs-state")
     with ThreadPoolExecutor() as pool:
         blocked = pool.submit(api.perform, waiter, "lock", handle=wanted, start=0, exclusive=True, wait=True)

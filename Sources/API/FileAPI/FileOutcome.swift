@@ -6,6 +6,8 @@ package struct FileOutcome: Hashable, Sendable {
     package var cost: OperationCost
     /// Where its time went, where the session wants to be told (`SessionOptions.tellsWaits`) and the node can tell.
     package var waits: [TimePart]
+    /// Network file systems, with `SessionOptions.asksOnce`: the directories that it has changed, as far as the leader could report them.
+    package var directories: [DirectoryChange] = []
     package init(value: FileValue, cost: OperationCost, waits: [TimePart] = []) {
         self.value = value
         self.cost = cost

@@ -1,6 +1,6 @@
 /// Names of extended attributes that are not stored: reading one is a request to the leader of a network file system.
 package enum ReservedXattr {
-    /// The name of an extended attribute that every directory seems to have behind a change of names in the same compound: which
+    /// The name of an extended attribute that every directory seems to have behind a change in the same compound: which
     /// directories that has changed, and their change ids before and after it (array of `ChangeInfo`). A leader of an older version says
     /// that there is no such attribute, which is why it is asked for as one.
     package static let changeInfo = Array("atoll.change_info".utf8)

@@ -310,6 +310,8 @@ enum OpenAPISchemas {
             "type": {"enum": ["done", "attributes", "entries", "opened", "data", "written", "link", "bytes", "names", "statistics", "receipt",
             "session", "history", "changes", "conflicts", "lock", "position", "copied", "extents", "batch", "slices", "digests"]},
             "cost": {"$ref": "#/components/schemas/Cost"},
+            "changed_directories": {"type": "array", "description": "with ask_once: their change ids before and after the operation",
+            "items": {"type": "object", "properties": {"inode": {"type": "integer"}, "before": {"type": "integer"}, "after": {"type": "integer"}}}},
             "waits": {"type": "array", "description": "present if the session set tell_waits", "items": {"type": "object",
             "required": ["for", "region", "ms"], "properties": {"for": {"enum": [\(causes)]}, "region": {"type": "string"},
             "count": {"type": "integer", "description": "round trips, or chunks"}, "ms": {"type": "number"}}}},

@@ -6,6 +6,7 @@ extension FileOutcome {
         guard let cost = json["cost"] else { throw JSON.invalid("cost", "is missing") }
         let waits = try json["waits"].map { json throws(FileFailure) in try TimePart.list(json) } ?? []
         self.init(value: try FileValue(json: json), cost: try OperationCost(json: cost), waits: waits)
+        directories = try DirectoryChange.list(in: json)
     }
 }
 

@@ -8,6 +8,7 @@ extension FileOutcome: JSONEncodable {
             value.writeFields(to: &writer)
             writer.field("cost", cost)
             if !waits.isEmpty { writer.field("waits", waits) }
+            if !directories.isEmpty { writer.field("changed_directories", directories) }
         }
     }
 }

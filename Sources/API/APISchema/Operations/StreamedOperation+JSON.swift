@@ -48,8 +48,14 @@ extension StreamedOperation {
 
 extension StreamedAnswer {
     package init(_ outcome: FileOutcome) {
+        func document() -> StreamedAnswer {
+            var writer = JSONWriter()
+            outcome.write(to: &writer)
+            return .document(writer.bytes)
+        }
         func plain(_ result: FileResult, _ handle: HandleID? = nil) -> StreamedAnswer {
-            .plain(result, handle: handle, outcome.cost, outcome.waits)
+            // Only the JSON has room for the directories, and older clients ignore its unknown fields.
+            outcome.directories.isEmpty ? .plain(result, handle: handle, outcome.cost, outcome.waits) : document()
         }
         switch outcome.value {
         case .done: self = plain(.done)
@@ -60,10 +66,7 @@ extension StreamedAnswer {
         case .extents(let found): self = plain(.extents(found))
         case .batch(let result): self = .batch(result, outcome.cost, outcome.waits)
         case .slices(let slices): self = .slices(slices, outcome.cost, outcome.waits)
-        default:
-            var writer = JSONWriter()
-            outcome.write(to: &writer)
-            self = .document(writer.bytes)
+        default: self = document()
         }
     }
 

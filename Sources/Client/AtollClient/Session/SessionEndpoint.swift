@@ -271,7 +271,9 @@ package final class SessionEndpoint: MountableSession {
                 await awaitMove()
                 try state.withLock { state throws(FileFailure) in try state.requireUnaffected(operation.unwrapped, answer.outcome.value) }
                 if let value = note(operation.unwrapped, payload, answer.outcome.value, (used, asked.writes), link) {
-                    return (FileOutcome(value: value, cost: answer.outcome.cost, waits: answer.outcome.waits), answer.data)
+                    var outcome = answer.outcome
+                    outcome.value = value
+                    return (outcome, answer.data)
                 }
                 // The session that did it is no more.
                 isUncertain = true

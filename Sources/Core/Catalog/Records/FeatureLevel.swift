@@ -93,6 +93,8 @@ package struct FeatureLevel: Hashable, Comparable, Sendable, CustomStringConvert
     /// Replicas compare their digests. A change of what a digest covers needs a new level, and no check may run below that.
     package static let replicaChecks = FeatureLevel(19)
 
+    /// Changes of a network file system that are followed by a query of their directories' change attributes.
+    package static let directoryChanges = FeatureLevel(20)
     /// Volume commits that are merged by path, and conflicts that are listed without a losing version.
     package static let pathMerges = FeatureLevel(20)
 

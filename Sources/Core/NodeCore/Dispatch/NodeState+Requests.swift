@@ -110,7 +110,7 @@ extension NodeState {
         case .success(.value(let value)):
             node.counters.wideAreaRoundTrips += UInt64(progress.cost.wideAreaRoundTrips)
             node.counters.wideAreaBytes += progress.cost.wideAreaBytes
-            let outcome = FileOutcome(value: value, cost: progress.cost, waits: progress.account?.parts ?? [])
+            let outcome = progress.outcome(value)
             node.emit(.reply(request, .outcome(outcome, data: progress.attachment?.buffer)))
         case .success: preconditionFailure("an operation ended as something else")
         case .failure(let failure):

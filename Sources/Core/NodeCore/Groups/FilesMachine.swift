@@ -158,9 +158,10 @@ package struct FilesMachine: Sendable {
         if let inode = delegated(inTheWayOf: command.body) { return .failed(.delegated(inode)) }
         switch command.body {
         case .namespace(let change), .clientChange(_, let change):
+            let subjects = namespace.tree.directories(changedBy: change.operation)
             let result = namespace.apply(change)
             if result.error == nil { adopting = change.operation.chunks }
-            lastChanges = result.reply?.directories ?? []
+            lastChanges = result.reply.map { $0.directories + namespace.tree.completing(subjects) } ?? []
             return FilesResult(result)
         case .lock(let inode, let range, let exclusive, let owner): return grantLock(inode, range, exclusive: exclusive, owner)
         case .reclaimLock(let inode, let range, let exclusive, let owner, let former):

@@ -51,8 +51,9 @@ extension FileLeader {
                     throw .failure(failure)
                 }
                 // A check before the proposal can fail because an earlier leader has applied this very change.
+                let isChange = number == count - (compound.requests[count - 1] == DirectoryChangeQuery.request ? 2 : 1)
                 let recorded =
-                    number == count - 1 ? session.mark.flatMap { try? receipt(for: $0, from: session.logged, session, node) } : nil
+                    isChange ? session.mark.flatMap { try? receipt(for: $0, from: session.logged, session, node) } : nil
                 result = recorded ?? recordedResult(of: compound.requests[number], number, session, progress, node) ?? .failed(failure)
             }
             if session.snapshot == nil { noteUse(compound.requests[number], result, in: group, node) }

@@ -1,3 +1,4 @@
+import Catalog
 import FileAPI
 import FileServer
 import Primitives
@@ -69,10 +70,14 @@ extension RemoteFileClient {
         let client = progress.remote.client.map { [FileRequest.asClient($0)] } ?? []
         if !progress.hasBegun(place) { progress.remote.fence = self.fence(for: requests, session.id, node) }
         let fence = progress.remote.fence
+        let cachesNames = session.options.expectedFile == nil && (session.options.asksOnce || session.options.attributeCache > .zero)
+        let queriesDirectories =
+            change && cachesNames && checked == nil && DirectoryChangeQuery.applies(to: requests.last) && node.supports(.directoryChanges)
         let value = try node.step(place, &progress) { node, token in
             var compound = Compound(
                 filesystem: session.filesystem, session: session.id, userID: checked?.user.user ?? session.options.userID,
                 groupID: checked?.user.group ?? session.options.groupID, requests: client + (checked?.around(requests) ?? requests))
+            if queriesDirectories { compound.requests.append(DirectoryChangeQuery.request) }
             if change, !session.conditions.isEmpty { compound.requests.append(.ifNamed(session.conditions)) }
             if change, let mark = session.mark { compound.requests.append(.marked(mark)) }
             if let fence { compound.requests.append(.ifLocked(fence.inode, owner: fence.owner.owner)) }
@@ -84,6 +89,11 @@ extension RemoteFileClient {
         }
         guard case .results(var results, let data) = value else { preconditionFailure("a compound ended as \(value)") }
         if !client.isEmpty, case .done? = results.first { results.removeFirst() }
+        if queriesDirectories, results.count > requests.count {
+            let changes = DirectoryChangeQuery.changes(in: results.removeLast())
+            updateCaches(session.id, node) { caches, _ in for change in changes { caches.learn(change) } }
+            if session.options.asksOnce { progress.remote.directories = changes }
+        }
         if let checked {
             let (own, attributes) = checked.taken(from: results, count: requests.count)
             results = own

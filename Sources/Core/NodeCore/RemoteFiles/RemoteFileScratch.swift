@@ -34,6 +34,8 @@ struct RemoteFileScratch {
     var sentAt: Instant?
     /// The lock on which the last compound depended.
     var fence: LockFence?
+    /// The directories that the operation has changed, if the session's client caches names itself.
+    var directories: [DirectoryChange] = []
 
     init(client: UInt64? = nil) { self.client = client }
 

@@ -70,4 +70,11 @@ struct RequestProgress {
         placementWaits += 1
         return Step(.place, placementWaits)
     }
+
+    /// The reply to an operation that has ended with `value`.
+    func outcome(_ value: FileValue) -> FileOutcome {
+        var outcome = FileOutcome(value: value, cost: cost, waits: account?.parts ?? [])
+        outcome.directories = remote.directories
+        return outcome
+    }
 }
