@@ -3,7 +3,9 @@
 import contextlib
 import errno
 import fcntl
+import functools
 import itertools
+import json
 import os
 import sqlite3
 import subprocess
@@ -13,7 +15,7 @@ from pathlib import Path
 import pytest
 
 from clusters import wait_for
-from mounts import HOME, repeating, run, scaled
+from mounts import HOME, repeating, run, scaled, together
 
 KILLED_WRITER = """
 import os, sqlite3, sys
@@ -250,3 +252,46 @@ def test_a_lock_of_a_whole_file_does_not_conflict_with_the_mounts_own(hosts, nam
         lock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
         with pytest.raises(BlockingIOError):
             fcntl.flock(other, fcntl.LOCK_EX | fcntl.LOCK_NB)
+
+
+@pytest.mark.parametrize("take, release", [(lambda lock: lock.touch(exist_ok=False), Path.unlink), (Path.mkdir, Path.rmdir)])
+def test_a_lock_file_shows_the_names_that_its_last_holder_left(hosts, take, release):
+    (hosts[0] / "current").mkdir()
+    (hosts[0] / "current/0").touch()
+    for turn, host in zip(range(20), itertools.cycle(hosts)):
+        take(host / "lock")
+        # No open, which would verify its own name.
+        assert (host / f"current/{turn}").exists() and not (host / f"current/{turn - 2}").exists()
+        (host / "next").mkdir()
+        (host / f"next/{turn + 1}").touch()
+        (host / "current").rename(host / f"old-{turn}")
+        (host / "next").rename(host / "current")
+        assert (host / f"current/{turn + 1}").exists()
+        release(host / "lock")
+
+
+def test_only_another_hosts_change_expires_names(hosts):
+    def lookups_after_a_change(name):
+        (hosts[1] / name).mkdir()
+        before = json.loads(os.getxattr(hosts[1], "system.atoll.statistics"))["requests"]["lookup"]["requests"]
+        (hosts[1] / "work").stat()
+        return json.loads(os.getxattr(hosts[1], "system.atoll.statistics"))["requests"]["lookup"]["requests"] - before
+
+    (hosts[1] / "work").mkdir()
+    with contextlib.chdir(hosts[1] / "work"):
+        assert lookups_after_a_change("first") == 0
+        (hosts[0] / "theirs").mkdir()
+        assert lookups_after_a_change("second") == 1
+        assert Path.cwd() == hosts[1] / "work"
+
+
+def test_threads_of_two_hosts_change_one_directory(hosts):
+    """Their permission checks hold the directory's lock, which the expiry of its names needs."""
+
+    def work(host, worker):
+        for number in range(scaled(quick=15, long=500)):
+            (host / f"{worker}-{number}.tmp").touch()
+            (host / f"{worker}-{number}.tmp").rename(host / f"{worker}-{number}")
+
+    together(*(functools.partial(work, hosts[worker % 2], worker) for worker in range(8)))
+    assert len(os.listdir(hosts[1])) == 8 * scaled(quick=15, long=500)

@@ -12,6 +12,7 @@
 #include <sys/statvfs.h>
 #include <sys/syscall.h>
 #include <sys/sysmacros.h>
+#include <sys/uio.h>
 #include <sys/xattr.h>
 #include <unistd.h>
 
@@ -59,6 +60,15 @@ static inline int atoll_fuse_reply_create(fuse_req_t request, const struct fuse_
     memset(&info, 0, sizeof info);
     info.fh = handle;
     return fuse_reply_create(request, entry, &info);
+}
+
+// Sends FUSE_NOTIFY_INVAL_ENTRY with FUSE_EXPIRE_ONLY, of Linux 6.2. libfuse's function for it has other parameters from 3.15 on.
+static inline void atoll_fuse_expire_entry(struct fuse_session *session, uint64_t parent, const uint8_t *name, size_t length) {
+    struct { uint32_t size; int32_t code; uint64_t unique, parent; uint32_t length, flags; } head = {0, 3, 0, parent, (uint32_t)length, 1};
+    head.size = (uint32_t)(sizeof head + length + 1);
+    struct iovec parts[] = {{&head, sizeof head}, {(void *)name, length}, {(void *)"", 1}};
+    // ENOENT if the kernel no longer has the name.
+    (void)!writev(fuse_session_fd(session), parts, 3);
 }
 
 // Whether a WRITE comes through a descriptor with O_APPEND.

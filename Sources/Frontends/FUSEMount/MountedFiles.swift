@@ -10,6 +10,7 @@ package final class MountedFiles: Sendable {
     let inodes: Inodes
     let calls: SessionCalls
     let kernel: KernelCache
+    let nameExpiry: NameExpiry
     let policy: any MountPolicy
     let names: Names
     let directories: Directories
@@ -23,6 +24,7 @@ package final class MountedFiles: Sendable {
         self.options = options
         inodes = Inodes(options: options, volume: endpoint as? CachingSession)
         (calls, kernel) = (SessionCalls(endpoint, inodes: inodes), KernelCache(inodes))
+        nameExpiry = NameExpiry(calls, inodes, kernel)
         let (writer, closes) = (FileWriter(calls, inodes, options: options), Closes(inodes, isOrdered: options.kind == .volume))
         let hidden = HiddenNames(calls, inodes, closes, timeout: options.closingPatience)
         var renewal: SnapshotRenewal?
@@ -58,6 +60,11 @@ package final class MountedFiles: Sendable {
     var reader: FileReader { opens.reader }
     var pages: PageGuard { opens.pages }
     var locks: any FileLocks { policy.locks }
+
+    /// How long the kernel may cache an entry's attributes.
+    func attributeSeconds(of entry: Entry) -> Double {
+        entry.attributes.type == .directory && nameExpiry.isPending(entry.number) ? 0 : entry.seconds
+    }
 
     package var hasDiskCache: Bool { reader.disk.chunks != nil }
     /// Nil without a disk cache.
@@ -97,6 +104,7 @@ package final class MountedFiles: Sendable {
         switch effect {
         case .withdraw(let number): Task { await kernel.withdraw(number) }
         case .expire(let number, let places, let asked): kernel.expireInBackground(places, of: number, asked: asked)
+        case .expireDirectory(let number, let names): nameExpiry.begin(names, in: number)
         case .reconcile(let number): Task { try? await kernel.reconcile(number) }
         // At once, so that the close precedes any flush of what the handle has left.
         case .abandon(let handle): Task.immediate { _ = try? await calls.ask(.close(handle: handle, abandon: true)) }

@@ -35,7 +35,7 @@ final class SessionCalls: Sendable {
     @discardableResult
     func ask(_ operation: FileOperation, of object: InodeID? = nil) async throws(FileFailure) -> FileValue {
         defer { note(operation) }
-        return try await session.perform(operation, payload: nil, object: object).outcome.value
+        return try await send(operation, payload: nil, object: object).outcome.value
     }
 
     /// The node once it belongs to the present snapshot or is retired.
@@ -62,7 +62,7 @@ final class SessionCalls: Sendable {
             defer { note(operation) }
             do throws(FileFailure) {
                 guard let volume else {
-                    let reply = try await session.perform(operation, payload: payload, object: object)
+                    let reply = try await send(operation, payload: payload, object: object)
                     return Reply(value: reply.outcome.value, data: reply.data, snapshot: nil)
                 }
                 let snapshot = nodes[0].snapshot
@@ -120,6 +120,18 @@ final class SessionCalls: Sendable {
             trace.moved(await RequestTrace.$current.withValue(trace) { await body() })
             didInBackground.function?(request, number, trace)
         }
+    }
+
+    /// On a network file system, the table follows each change, to distinguish it from those of other hosts.
+    private func send(_ operation: FileOperation, payload: ByteBuffer?, object: InodeID?) async throws(FileFailure) -> FileReply {
+        let paths = volume != nil || operation.changesNothing ? [] : operation.paths
+        guard !paths.isEmpty else { return try await session.perform(operation, payload: payload, object: object) }
+        let changing = inodes.with { $0.beginChange(of: paths) }
+        var reported: [DirectoryChange]?
+        defer { inodes.with { [reported] in $0.endChange(of: paths, in: changing, reported: reported) } }
+        let reply = try await session.perform(operation, payload: payload, object: object)
+        reported = reply.outcome.directories
+        return reply
     }
 
     /// The change may take effect at any later time, so the kernel's size and pages cannot be trusted until the file is reopened.

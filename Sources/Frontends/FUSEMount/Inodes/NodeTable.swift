@@ -30,6 +30,8 @@ struct NodeTable {
         case reconcile(UInt64)
         /// The kernel must drop these names of a node, which a request of that tick has found to be gone.
         case expire(UInt64, [Place], asked: UInt64)
+        /// The kernel must look these names of a directory up again, because another host has changed it.
+        case expireDirectory(UInt64, Set<[UInt8]>)
         /// Close this handle without flushing it.
         case abandon(HandleID)
         case dropOrphan(InodeID)
@@ -66,6 +68,10 @@ struct NodeTable {
 
     var opens = OpenFileTable()
     var lostNames = LostNames()
+    /// By directory. Only on a network file system.
+    var cachedNames: [UInt64: CachedNames] = [:]
+    /// Whether any reply has had a `DirectoryChange`.
+    var isToldOfChanges = false
     var effects: [Effect] = []
     private var eviction = (isRunning: false, threshold: 0)
 
@@ -149,6 +155,7 @@ struct NodeTable {
             guard node.newest == nil || isCurrent && !node.isRetired else { return }
             node.learn(attributes, asked: asked, at: tick, order, isShared: isShared)
         }
+        if isShared, attributes.type == .directory { didSeeDirectory(number, change: attributes.changeID) }
     }
 
     /// Takes a reply, and returns what the kernel is to cache.
@@ -161,6 +168,7 @@ struct NodeTable {
     /// root's, so that paths fail with ENOTCONN soon after the mount's process has died.
     mutating func present(_ number: UInt64, _ freshness: Freshness) -> Entry? {
         let (isCurrent, isShared) = (freshness.asked > advanced, isShared)
+        let mayBeOld = mayPredateChange(number, asked: freshness.asked)
         return update(number) { node -> Entry? in
             guard let attributes = node.visibleAttributes else { return nil }
             let lasts = freshness.lasts && number != Self.root && node.writer == nil && node.pending == nil && !node.isRetired
@@ -168,7 +176,7 @@ struct NodeTable {
             node.lists = (freshness.now + .seconds(seconds), attributes.hasACL, attributes.hasDefaultACL)
             node.isSizeSent = true
             let isVolatile = isShared && node.type == .file && node.place?.isDatabaseLog == true
-            return Entry(number: number, attributes: attributes, seconds: seconds, cachesName: !isVolatile)
+            return Entry(number: number, attributes: attributes, seconds: seconds, cachesName: !isVolatile && !mayBeOld)
         } ?? nil
     }
 
@@ -223,6 +231,7 @@ struct NodeTable {
     }
 
     mutating func move(_ number: UInt64, to place: Place) {
+        defer { if isShared { _ = cachedNames[place.parent, default: CachedNames()].names.insert(place.name) } }
         if places[place] == number { return }
         lose(place)
         places[place] = number
@@ -242,6 +251,7 @@ struct NodeTable {
         if isShared, children[place.parent]?.remove(place.name) != nil, children[place.parent]?.isEmpty == true {
             children[place.parent] = nil
         }
+        if isShared { _ = cachedNames[place.parent]?.names.remove(place.name) }
         return places.removeValue(forKey: place)
     }
 
@@ -272,6 +282,7 @@ struct NodeTable {
         lostNames.forget(number)
         count(node.snapshot, -1)
         if node.isDirectory { directories -= 1 }
+        if node.isDirectory, isShared { cachedNames[number] = nil }
         if numbers[node.inode] == number { numbers[node.inode] = nil }
         if orphans.remove(number) != nil { effects.append(.dropOrphan(node.inode)) }
     }

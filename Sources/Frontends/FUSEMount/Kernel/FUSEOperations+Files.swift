@@ -26,6 +26,7 @@ extension FUSEOperations {
             subject.appends = flags & O_APPEND != 0
             FUSESession.of(request!).carryOut(request!, subject) { asked throws(FileFailure) in
                 let made = try await asked.session.files.opens.create(UInt64(parent), name, mode: mode, flags: flags, by: asked.caller)
+                await asked.didChangeNames(in: UInt64(parent))
                 await asked.session.files.policy.note(.created, of: asked.thread)
                 await asked.reply(created: made.entry, handle: made.handle)
             }

@@ -51,6 +51,7 @@ enum FUSEOperations {
             connection.pointee.want &= ~UInt32(FUSE_CAP_POSIX_LOCKS | FUSE_CAP_FLOCK_LOCKS)
             session.skipsOpens.store(true, ordering: .relaxed)
         }
+        session.files.nameExpiry.isSupportedByKernel.store(connection.pointee.proto_minor >= 38, ordering: .relaxed)
         session.isAnsweringInit.store(true, ordering: .relaxed)
         connection.pointee.max_write = 1 << 20
         connection.pointee.max_readahead = UInt32(session.options.kernelReadahead)
@@ -92,34 +93,36 @@ enum FUSEOperations {
         table.mkdir = { request, parent, name, mode in
             let name = FUSEOperations.bytes(name)
             FUSESession.of(request!).carryOut(request!, .init(.mkdir, UInt64(parent), name)) { asked throws(FileFailure) in
-                asked.reply(
-                    try await asked.session.files.names.make(
-                        Place(parent: UInt64(parent), name: name), .directory, mode: mode, by: asked.caller
-                    ).entry)
+                let made = try await asked.session.files.names.make(
+                    Place(parent: UInt64(parent), name: name), .directory, mode: mode, by: asked.caller)
+                await asked.didChangeNames(in: UInt64(parent))
+                asked.reply(made.entry)
             }
         }
         table.mknod = { request, parent, name, mode, device in
             let name = FUSEOperations.bytes(name)
             let place = UInt64(atoll_fuse_major(UInt64(device))) << 32 | UInt64(atoll_fuse_minor(UInt64(device)))
             FUSESession.of(request!).carryOut(request!, .init(.mknod, UInt64(parent), name)) { asked throws(FileFailure) in
-                asked.reply(
-                    try await asked.session.files.names.makeNode(
-                        Place(parent: UInt64(parent), name: name), mode: mode, device: place, by: asked.caller))
+                let entry = try await asked.session.files.names.makeNode(
+                    Place(parent: UInt64(parent), name: name), mode: mode, device: place, by: asked.caller)
+                await asked.didChangeNames(in: UInt64(parent))
+                asked.reply(entry)
             }
         }
         table.symlink = { request, target, parent, name in
             let (target, name) = (FUSEOperations.bytes(target), FUSEOperations.bytes(name))
             FUSESession.of(request!).carryOut(request!, .init(.symlink, UInt64(parent), name)) { asked throws(FileFailure) in
-                asked.reply(
-                    try await asked.session.files.names.make(
-                        Place(parent: UInt64(parent), name: name), .symlink(target: target), mode: 0o777, by: asked.caller
-                    ).entry)
+                let made = try await asked.session.files.names.make(
+                    Place(parent: UInt64(parent), name: name), .symlink(target: target), mode: 0o777, by: asked.caller)
+                await asked.didChangeNames(in: UInt64(parent))
+                asked.reply(made.entry)
             }
         }
         table.link = { request, number, parent, name in
             let name = FUSEOperations.bytes(name)
             FUSESession.of(request!).carryOut(request!, .init(.link, UInt64(parent), name)) { asked throws(FileFailure) in
                 let entry = try await asked.session.files.names.link(UInt64(number), as: Place(parent: UInt64(parent), name: name))
+                await asked.didChangeNames(in: UInt64(parent))
                 await asked.session.files.kernel.invalidateOutgrownPages(entry.number)
                 asked.reply(entry)
             }
@@ -132,6 +135,8 @@ enum FUSEOperations {
             FUSESession.of(request!).carryOut(request!, .init(.rename, UInt64(parent), from.name, detail: .to(to))) {
                 asked throws(FileFailure) in
                 try await asked.session.files.names.rename(from, to: to, flags: flags)
+                await asked.didChangeNames(in: from.parent)
+                if to.parent != from.parent { await asked.didChangeNames(in: to.parent) }
                 asked.done()
             }
         }
@@ -145,6 +150,7 @@ enum FUSEOperations {
     private static func remove(_ name: RequestName, _ request: fuse_req_t, _ parent: UInt64, _ entry: [UInt8]) {
         FUSESession.of(request).carryOut(request, .init(name, parent, entry)) { asked throws(FileFailure) in
             try await asked.session.files.names.remove(Place(parent: parent, name: entry))
+            await asked.didChangeNames(in: parent)
             asked.done()
         }
     }
@@ -157,7 +163,10 @@ enum FUSEOperations {
             FUSESession.of(request!).carryOut(request!, .init(.getattr, UInt64(number))) { asked throws(FileFailure) in
                 let entry = try await asked.session.files.attributes.recentStatus(UInt64(number))
                 await asked.session.files.kernel.invalidateOutgrownPages(UInt64(number))
-                asked.reply(entry.attributes, for: entry.seconds)
+                if entry.attributes.type == .directory {
+                    await asked.session.files.nameExpiry.wait(for: entry.number, thread: asked.thread)
+                }
+                asked.reply(entry.attributes, for: asked.session.files.attributeSeconds(of: entry))
             }
         }
         table.setattr = { request, number, status, valid, _ in
@@ -169,7 +178,7 @@ enum FUSEOperations {
                 }
                 let changed = try await files.attributes.change(UInt64(number), changes)
                 if changes.size == nil { await files.kernel.invalidateOutgrownPages(UInt64(number)) }
-                asked.reply(changed.attributes, for: changed.seconds)
+                asked.reply(changed.attributes, for: files.attributeSeconds(of: changed))
             }
         }
         table.statfs = { request, number in
@@ -300,4 +309,9 @@ enum FUSEOperations {
             asked.reply(items, parent: UInt64(number), room: room, withAttributes: withAttributes)
         }
     }
+}
+
+extension FUSERequest {
+    /// Call before the reply to a change of names in this directory.
+    func didChangeNames(in directory: UInt64) async { await session.files.nameExpiry.didChange(directory, by: thread) }
 }

@@ -120,6 +120,7 @@ package final class FUSESession: @unchecked Sendable {
         case .pages(let range): fuse_lowlevel_notify_inval_inode(session, number, off_t(range.lowerBound), off_t(range.count))
         // An offset below 0 leaves the pages alone.
         case .attributes: fuse_lowlevel_notify_inval_inode(session, number, -1, 0)
+        case .expired(let names): for name in names { atoll_fuse_expire_entry(session, number, name, name.count) }
         case .name(let name):
             (name + [0]).withUnsafeBytes {
                 _ = fuse_lowlevel_notify_inval_entry(session, number, $0.baseAddress?.assumingMemoryBound(to: CChar.self), name.count)
@@ -138,7 +139,7 @@ package final class FUSESession: @unchecked Sendable {
         var told = fuse_entry_param()
         told.ino = entry.number
         told.attr = entry.attributes.shared(with: options.group).status
-        told.attr_timeout = entry.seconds
+        told.attr_timeout = files.attributeSeconds(of: entry)
         told.entry_timeout = entry.cachesName ? entry.seconds : 0
         return told
     }

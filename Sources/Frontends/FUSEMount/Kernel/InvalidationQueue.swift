@@ -29,7 +29,7 @@ final class InvalidationQueue: Sendable {
     func invalidate(_ number: UInt64, _ what: KernelCache.Staleness) async {
         let lane: InvalidationLane =
             switch what {
-            case .name: names
+            case .name, .expired: names
             case .content: content
             case .pages: pages
             case .attributes: attributes
@@ -148,6 +148,7 @@ private final class InvalidationLane: Sendable {
 extension KernelCache.Staleness {
     /// One invalidation of the same node that covers both, if there is one.
     fileprivate func merged(with other: KernelCache.Staleness) -> KernelCache.Staleness? {
+        if case .expired(let first) = self, case .expired(let second) = other { return .expired(first.union(second)) }
         guard case .pages(let first) = self, case .pages(let second) = other else { return self == other ? self : nil }
         return .pages(min(first.lowerBound, second.lowerBound)..<max(first.upperBound, second.upperBound))
     }

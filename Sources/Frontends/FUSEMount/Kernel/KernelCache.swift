@@ -10,6 +10,8 @@ final class KernelCache: Sendable {
         case pages(Range<UInt64>)
         /// An entry of this directory.
         case name([UInt8])
+        /// Entries of this directory that the kernel keeps, and looks up again before their next use.
+        case expired(Set<[UInt8]>)
     }
 
     /// The kernel ignores a new size while a write extends the file, and when a concurrent request has overtaken the reply.
