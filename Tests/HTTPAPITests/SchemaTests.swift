@@ -60,6 +60,7 @@ import Testing
         .sequenced(.resume(.attempt(commit: 5)), mark), .sequenced(.resume(.dropUnsynced), mark),
         .mount(.inView(.max, .stat(path: odd, followLinks: false))), .mount(.inView(1, .readLink(path: path))),
         .mount(.inEarlierView(2, .open(path: path, mode: .read))), .mount(.keepViews([1, 5], from: 9)),
+        .mount(.keepViews([], from: 2, followsAppends: true)),
         .mount(.compare([InodeID(2), InodeID(.max)], view: 3)), .mount(.identify(InodeID(.max), view: 3)),
         .sequenced(.mount(.keepingOrphan(.remove(path: odd, recursive: false))), mark), .sequenced(.mount(.dropOrphan(InodeID(7))), mark),
         .mount(.openLockOwner(InodeID(7))),

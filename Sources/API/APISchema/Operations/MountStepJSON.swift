@@ -17,10 +17,11 @@ extension MountStep {
         case .inEarlierView(let view, _):
             writer.field("step", "in_earlier_view")
             writer.field("view", view)
-        case .keepViews(let views, let first):
+        case .keepViews(let views, let first, let followsAppends):
             writer.field("step", "keep_views")
             writer.field("view", first)
             writer.field("value", bytes: list(views.map { VersionID($0) }))
+            if followsAppends { writer.field("follow_appends", true) }
         case .compare(let objects, let view):
             writer.field("step", "compare")
             writer.field("view", view)
@@ -67,7 +68,9 @@ extension MountStep {
         switch try json.string("step") {
         case "in_view": self = .inView(try json.unsigned("view"), try inner())
         case "in_earlier_view": self = .inEarlierView(try json.unsigned("view"), try inner())
-        case "keep_views": self = .keepViews((try list() as [VersionID]).map(\.rawValue), from: try json.unsigned("view"))
+        case "keep_views":
+            let views: [VersionID] = try list()
+            self = .keepViews(views.map(\.rawValue), from: try json.unsigned("view"), followsAppends: try json.bool("follow_appends"))
         case "compare": self = .compare(try list(), view: try json.unsigned("view"))
         case "identify": self = .identify(InodeID(try json.identifier("inode")), view: try json.unsigned("view"))
         case "keep_orphan": self = .keepingOrphan(try inner())

@@ -9,8 +9,9 @@ package enum MountStep: Hashable, Sendable {
     case inView(UInt64, FileOperation)
     /// Performs a query in a view that the session has left. A file that it opens keeps that content.
     case inEarlierView(UInt64, FileOperation)
-    /// Keeps these earlier views and all from `from` on, and releases the others.
-    case keepViews([UInt64], from: UInt64)
+    /// Keeps these earlier views and all from `from` on, and releases the others. With `followsAppends`, the readers of a file that
+    /// has only grown continue in the next view, and `compare` reports it as `grown`. An older node ignores that.
+    case keepViews([UInt64], from: UInt64, followsAppends: Bool = false)
     /// Returns `ObjectFates`: what has become of these objects since `view`.
     case compare([InodeID], view: UInt64)
     /// Returns the number that a file of `view` has in the volume, as a position. The session may show it under another.
@@ -51,7 +52,7 @@ package enum MountStep: Hashable, Sendable {
         case .ifNamed(let names, .remove(_, recursive: false)), .ifNamed(let names, .rename), .ifNamed(let names, .exchange):
             names.count <= NameCondition.limit ? nil : "too many conditions"
         case .ifNamed(_, let operation): "\(operation.name) cannot depend on names"
-        case .keepViews(let views, _): views.count <= Self.listLimit ? nil : "too many views"
+        case .keepViews(let views, _, _): views.count <= Self.listLimit ? nil : "too many views"
         case .compare(let objects, _): objects.count <= Self.listLimit ? nil : "too many objects"
         case .reclaimLock(_, _, _, let former): former.count <= Self.ownerLimit ? nil : "too many former owners"
         }
@@ -66,6 +67,8 @@ package struct ObjectFates: Hashable, Sendable, XDRCodable {
         /// It has the same content. Directories count as the same while they exist.
         case same
         case changed
+        /// It is longer, and begins with the content that it had. Only for a client that has set `followsAppends`.
+        case grown
     }
 
     /// The view with which they were compared.

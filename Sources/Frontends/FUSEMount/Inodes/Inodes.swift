@@ -26,6 +26,9 @@ final class Inodes: Sendable {
         }
     }
 
+    /// Whether a file that has only grown keeps its node in a new snapshot. The backing file of a passthrough open cannot grow.
+    var followsAppends: Bool { !options.usesPassthrough }
+
     subscript(number: UInt64) -> Node? { table.withLock { $0[number] } }
 
     /// Call before requesting attributes, and pass the result on with them.

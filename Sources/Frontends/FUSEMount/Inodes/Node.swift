@@ -85,8 +85,8 @@ struct Node {
     let inode: InodeID
     /// The snapshot whose content the kernel has.
     var snapshot: Snapshot
-    /// The epoch of the snapshot in which the kernel first received it.
-    let firstEpoch: UInt32
+    /// The epoch of the snapshot in which the kernel first received it, or in which it last grew.
+    var firstEpoch: UInt32
     /// How often the kernel has received it and not forgotten it.
     var lookups: UInt64 = 0
     /// The entry by which the kernel found it last, and the others. A new snapshot must invalidate every name that may be cached.

@@ -26,10 +26,12 @@ struct OpenFile {
     let access: Access
     /// Nil if it uses its node's writer.
     let reader: HandleID?
-    /// When it was opened.
-    let size: UInt64
+    /// When it was opened, or last grew with a new snapshot.
+    var size: UInt64
     /// Whether it has changed the file's content or size.
     var hasWritten = false
+    /// Its last known path before a new snapshot, which may take its names away.
+    var formerPath: String?
 }
 
 /// The open files, by their FUSE handles.
@@ -56,6 +58,8 @@ extension NodeTable {
     /// What a new snapshot has done to a node's object.
     enum Fate {
         case same
+        /// Another host has appended to it, and has changed none of the content that it had.
+        case grown(FileAttributes)
         /// It has other content.
         case changed(FileAttributes?)
         /// It may have changes of this mount that bypassed the kernel, and has none of another host.
@@ -269,6 +273,13 @@ extension NodeTable {
 
     // MARK: Snapshots
 
+    /// As `advance`, and first notes the paths of the open files.
+    mutating func beginMove(to newer: Snapshot) {
+        guard newer.epoch > snapshot.epoch else { return }
+        for (open, file) in opens.files { if let path = path(file.node) { opens.files[open]?.formerPath = path } }
+        advance(to: newer)
+    }
+
     /// Decides a node of `old` in `new`. `keptReader` reads its old content. Without `mayCarry`, no writer continues on changed content.
     mutating func resolve(_ number: UInt64, from old: Snapshot, to new: Snapshot, _ fate: Fate, keptReader: HandleID?, mayCarry: Bool) {
         var unused = keptReader
@@ -276,16 +287,32 @@ extension NodeTable {
         guard let node = nodes[number], node.snapshot == old, !node.isRetired else { return }
         switch fate {
         case .same: return adopt(number, into: new)
+        case .grown(let attributes) where node.writer == nil && node.pending == nil && node.failure == nil:
+            return grow(number, into: new, attributes)
         case .edited(let attributes): return carry(number, into: new, attributes)
         case .changed(let attributes?) where mayCarry && node.writer != nil && node.use.readers == 0 && node.pending == nil:
             return carry(number, into: new, attributes)
         case .lost: fail(number, .refused(.ioError, "use", "a failover has lost staged changes; see the mount's log"), isReported: true)
-        case .changed, .gone: if node.pending != nil { fail(number, Self.replaced) }
+        case .grown, .changed, .gone: if node.pending != nil { fail(number, Self.replaced) }
         }
         retire(number)
         guard let writer = nodes[number]?.writer else { return }
         effects.append(.abandon(writer))
         update(number) { ($0.use.writer, $0.use.keptReader) = (nil, unused.take()) }
+    }
+
+    /// The kernel gets the new size from `SnapshotRenewal`, once that has renewed all names.
+    private mutating func grow(_ number: UInt64, into new: Snapshot, _ attributes: FileAttributes) {
+        adopt(number, into: new)
+        let now = tick()
+        update(number) { node in
+            if node.opens > 0 { node.limitValidPages(to: node.size) }
+            node.learn(attributes, asked: now, at: now, .byRequest, isShared: true)
+            node.dropContent()
+            (node.staleness, node.hasChangedElsewhere, node.firstEpoch) = (.content, false, new.epoch)
+        }
+        guard nodes[number]?.opens ?? 0 > 0 else { return }
+        for (open, file) in opens.files where file.node == number { opens.files[open]?.size = attributes.size }
     }
 
     private mutating func carry(_ number: UInt64, into new: Snapshot, _ attributes: FileAttributes) {

@@ -15,7 +15,7 @@ struct Entry {
 ///
 /// It is a pure state machine. Its methods are the events, and what must happen outside it is left in `effects`. Invariants:
 /// - On a volume, an id belongs to one snapshot's content plus this mount's changes. A file that a new snapshot changes is *retired*,
-///   and its name gets a new id. The exception is a file that is open only for writing, which no program can read.
+///   and its name gets a new id. The exceptions are a file that has only grown, and one that is open only for writing.
 /// - The kernel's size is verified after every change that did not pass through the kernel (`Node.isSizeBehind`).
 /// - A node whose acknowledged bytes were dropped has `failure`, and never serves content again.
 struct NodeTable {

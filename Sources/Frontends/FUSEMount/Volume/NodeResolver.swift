@@ -24,7 +24,7 @@ final class NodeResolver: Sendable {
         for attempt in 0..<SessionCalls.attempts {
             let current = volume.current
             let (present, unresolved) = inodes.with { table in
-                table.advance(to: current)
+                table.beginMove(to: current)
                 return (table.snapshot, numbers.filter(table.isUnresolved).compactMap { table[$0] })
             }
             guard !unresolved.isEmpty else { return }
@@ -52,7 +52,7 @@ final class NodeResolver: Sendable {
         try await reload()
         let current = volume.current
         inodes.with { table in
-            table.advance(to: current)
+            table.beginMove(to: current)
             table.replaceRoot(by: root)
         }
     }
@@ -71,7 +71,8 @@ final class NodeResolver: Sendable {
             case _ where hasLostHandle(node): fate = .lost
             case .same: fate = .same
             case .gone: fate = .gone
-            case .changed: fate = .changed(node.writer == nil ? nil : try await attributes(of: node, in: new))
+            case .grown where node.writer == nil: fate = try await attributes(of: node, in: new).map(NodeTable.Fate.grown) ?? .gone
+            case .changed, .grown: fate = .changed(node.writer == nil ? nil : try await attributes(of: node, in: new))
             case nil: fate = try await infer(node, from: old, to: new)
             }
             let reader = try await keptReader(of: node, fate, in: old)
@@ -103,6 +104,12 @@ final class NodeResolver: Sendable {
     /// Decides from the attributes alone. Any difference counts as a change, which is safe: it only costs a new node id.
     private func infer(_ node: Node, from old: Snapshot, to new: Snapshot) async throws(FileFailure) -> NodeTable.Fate {
         guard let found = try await attributes(of: node, in: new) else { return .gone }
+        let isOnlyRead = node.type == .file && node.opens > 0 && node.writer == nil && node.pending == nil
+        if isOnlyRead, old.view != new.view {
+            if try await isLeftBehind(node, in: new) { return .gone }
+            // The session lets readers continue on a longer file only if it has grown.
+            if found.size > node.size { return .grown(found) }
+        }
         var known = node.attributes
         // A commit may store the same content in another form.
         known?.allocated = found.allocated
@@ -111,6 +118,17 @@ final class NodeResolver: Sendable {
         guard old.view != new.view else { return .edited(found) }
         // The session keeps the content of a file that is open for reading, under the number that the node has.
         return node.writer == nil ? .same : .changed(found)
+    }
+
+    /// Whether the session keeps the node's number only for the readers of its old content. Such a number still has attributes.
+    private func isLeftBehind(_ node: Node, in snapshot: Snapshot) async throws(FileFailure) -> Bool {
+        do throws(FileFailure) {
+            _ = try await volume.perform(.listXattrs(path: node.path), payload: nil, object: nil, in: snapshot)
+            return false
+        } catch {
+            guard !error.has(.sessionMoved), error.code == .stale else { throw error }
+            return true
+        }
     }
 
     /// Nil if it no longer exists.
@@ -134,7 +152,7 @@ final class NodeResolver: Sendable {
     private func keptReader(of node: Node, _ fate: NodeTable.Fate, in old: Snapshot) async throws(FileFailure) -> HandleID? {
         guard node.writer != nil, node.use.readers > 0 else { return nil }
         switch fate {
-        case .same, .edited, .lost: return nil
+        case .same, .grown, .edited, .lost: return nil
         case .changed, .gone: break
         }
         do throws(FileFailure) {

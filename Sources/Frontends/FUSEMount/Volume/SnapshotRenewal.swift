@@ -80,7 +80,8 @@ final class SnapshotRenewal: Sendable {
         guard volume.snapshot.acceptsMountSteps else { return }
         let (present, used) = inodes.with { ($0.snapshot, Array($0.snapshots.keys)) }
         let views = Set((used + directories.snapshots).filter { $0.losses == present.losses && $0.view < present.view }.map(\.view))
-        let step = MountStep.keepViews(views.sorted().suffix(MountStep.listLimit).map { UInt64($0) }, from: UInt64(present.view))
+        let kept = views.sorted().suffix(MountStep.listLimit).map { UInt64($0) }
+        let step = MountStep.keepViews(kept, from: UInt64(present.view), followsAppends: inodes.followsAppends)
         guard always || state.withLock({ $0.kept != step }), (try? await volume.inner.perform(.mount(step), within: .seconds(5))) != nil
         else { return }
         state.withLock { $0.kept = step }
@@ -91,7 +92,7 @@ final class SnapshotRenewal: Sendable {
     private func invalidateChanges() async {
         let current = volume.current
         let (epoch, numbers) = inodes.with { table in
-            table.advance(to: current)
+            table.beginMove(to: current)
             return (table.snapshot.epoch, table.nodes.keys.sorted())
         }
         for place in state.withLock({ $0.missing.removeAll() }) { await kernel.invalidate(place) }
@@ -101,6 +102,11 @@ final class SnapshotRenewal: Sendable {
             try? await calls.resolver?.resolve(batch)
             await batch.concurrently(width: Self.checkedAtOnce) { await self.check($0, epoch: epoch) }
         }
+        // Last, so that a program that reads the new end of a file finds the files that it names.
+        let behind = inodes.with { table in
+            numbers.filter { number in table[number].map { $0.opens > 0 || $0.staleness != .none || $0.isSizeBehind } ?? false }
+        }
+        await behind.concurrently(width: Self.checkedAtOnce) { _ = try? await self.kernel.reconcile($0) }
         state.withLock { state in
             state.epoch = epoch
             return state.flight.take()
@@ -123,7 +129,6 @@ final class SnapshotRenewal: Sendable {
             inodes.with { $0.expireAttributes(number) }
             await kernel.invalidate(number, .attributes)
         }
-        try? await kernel.reconcile(number)
     }
 }
 

@@ -14,6 +14,9 @@ struct EarlierViews {
 
     /// False until the client asks for views.
     private var isWanted = false
+    /// Whether the client lets a file that has only grown continue from one view to the next. An older mount would give that file a second
+    /// kernel inode, and the readers of the first would then see a part of the writes to the second.
+    private(set) var followsAppends = false
     private var views = OrderedTable<UInt64, View>()
 
     subscript(number: UInt64) -> View? { views[number] }
@@ -27,8 +30,8 @@ struct EarlierViews {
     }
 
     /// Returns the trees that are released.
-    mutating func keep(_ numbers: [UInt64], from first: UInt64) -> [NamespaceTree] {
-        isWanted = true
+    mutating func keep(_ numbers: [UInt64], from first: UInt64, followsAppends: Bool) -> [NamespaceTree] {
+        (isWanted, self.followsAppends) = (true, followsAppends)
         return views.keys.filter { $0 < first && !numbers.contains($0) }.compactMap { views.remove($0)?.tree }
     }
 }

@@ -7,6 +7,9 @@ import Primitives
 // kernel has one size and one set of pages for a number. So a file that the new version holds unchanged goes on under its
 // number, and its readers see what this session writes to it; one that has changed gets a fresh number for what it
 // is now, and its old number, with the readers, keeps the old snapshot until the last of them is closed.
+//
+// A file that has only grown counts as unchanged if the mount follows appends, unless it is also open for writing: a program that has
+// read the old end of the file would write over the new bytes.
 
 extension VolumeSession {
     /// What an old number stands for.
@@ -20,6 +23,7 @@ extension VolumeSession {
         openFiles.didMove(to: staged.tree, base: base)
         guard numbers != nil else { return }
         carryOrphans(from: before)
+        let written = Set(handles.compactMap { $0.value.isWritable ? $0.value.inode : nil })
         for id in handles.keys {
             guard let handle = handles[id], !handle.isWritable, !handle.isRetired, let inode = handle.inode, let shown = handle.shown else {
                 continue
@@ -30,7 +34,10 @@ extension VolumeSession {
                 _ = handles.update(id) { $0.inode = current }
                 continue
             }
-            if retired[shown] == nil, before.holdsSame(inode, as: current, in: staged.tree) {
+            let mayGrow = earlier.followsAppends && !written.contains(current)
+            if retired[shown] == nil,
+                mayGrow ? before.holdsPrefix(inode, of: current, in: staged.tree) : before.holdsSame(inode, as: current, in: staged.tree)
+            {
                 _ = handles.update(id) { $0.inode = current }
                 continue
             }

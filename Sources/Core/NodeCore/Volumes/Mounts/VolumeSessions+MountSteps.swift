@@ -20,8 +20,8 @@ extension VolumeSessions {
             guard view == present else { throw .failure(.moved(operation)) }
             return nil
         case .inEarlierView(let view, let query): return try perform(query, inEarlierView: view, session, &node, &mover, &progress)
-        case .keepViews(let views, let first):
-            let released = update(session.id) { $0.earlier.keep(views, from: first) } ?? []
+        case .keepViews(let views, let first, let followsAppends):
+            let released = update(session.id) { $0.earlier.keep(views, from: first, followsAppends: followsAppends) } ?? []
             for tree in released where node.isLarge(tree) { node.discard(tree) }
             return .done
         case .compare(let objects, let number):
@@ -86,6 +86,7 @@ extension VolumeSession {
         guard !isRetired(shown), let before = view.tree.inode(old), let after = self.view.inode(new) else { return .gone }
         guard after.type == .file else { return .same }
         let isUntouched = old == new && before.editID == after.editID && before.changed == after.changed && before.size == after.size
+        if earlier.followsAppends, before.size < after.size, view.tree.holdsPrefix(old, of: new, in: self.view) { return .grown }
         return isUntouched || view.tree.holdsSame(old, as: new, in: self.view) ? .same : .changed
     }
 

@@ -78,7 +78,10 @@ struct FailoverClient: MountClient {
         let commit: [Step] = [.change(.commit(Self.commitOptions)), .checkpoint(part: 0)]
         let prepare = Step.query(.resume(.prepareReload(.latest, discard: false)))
         let reload =
-            commit + [.query(.mount(.keepViews([], from: 0))), prepare, .change(.reload(.latest, discard: false)), .checkpoint(part: 0)]
+            commit + [
+                .query(.mount(.keepViews([], from: 0, followsAppends: true))), prepare, .change(.reload(.latest, discard: false)),
+                .checkpoint(part: 0),
+            ]
         isFinishing = isLast && hasDirectory
         switch random.below(10) {
         case _ where !exchange(&hasDirectory, with: true):
@@ -213,7 +216,7 @@ struct FailoverClient: MountClient {
             let (view, list) = (status.reloads ?? 1, FileOperation.list(path: FilePath(directory)!, cookie: 0, limit: 100))
             let views: [MountStep] = [
                 .compare([.root], view: view - 1), .identify(.root, view: view - 1), .inEarlierView(view - 1, list), .inView(view, list),
-                .keepViews([], from: view),
+                .keepViews([], from: view, followsAppends: true),
             ]
             steps.insert(contentsOf: views.map { .query(.mount($0)) }, at: 1)
         case (.checkpoint(let first), .bytes(let bytes)):

@@ -3,7 +3,8 @@ import Synchronization
 
 /// One host commits versions of a volume, while threads read a mount that follows them or is reloaded.
 ///
-/// - Everything that one descriptor or mapping yields is of one version.
+/// - Everything that one descriptor or mapping yields is of one version, or of a later one that has only appended to that.
+/// - After a move has completed, a descriptor of a file that has only been appended to has its new size. With passthrough none grows.
 /// - An open fails only if the name is missing in a version that the mount can show.
 /// - After a reload has returned, an open sees that version or a later one.
 final class MovingMounts: Sendable {
@@ -14,6 +15,8 @@ final class MovingMounts: Sendable {
         var trees: [Tree] = []
         /// The mount has completed its move to this commit.
         var reached = 0
+        /// The last commit that has changed each name other than by appending.
+        var rewritten: [String: Int] = [:]
     }
 
     private static let permanent = (0..<16).map { "file-\($0)" }
@@ -107,9 +110,13 @@ final class MovingMounts: Sendable {
     /// Returns the number of commits so far.
     private func commitChanges(_ random: inout HostRandom) throws -> Int {
         var (tree, commits) = timeline.withLock { ($0.trees[$0.trees.count - 1], $0.trees.count) }
+        var rewritten: [String] = []
         for _ in 0...random.below(8) {
             let name = random.pick(Self.permanent + Self.removable)
+            let before = tree[name]
             try change(name, in: &tree, &random)
+            if let before, let after = tree[name], after.serial == before.serial, after.size >= before.size { continue }
+            rewritten.append(name)
         }
         for name in Self.idle where random.oneIn(2) {
             // Files of many read requests, whose end the kernel reaches by readahead.
@@ -117,9 +124,15 @@ final class MovingMounts: Sendable {
             try HostFile.store(content, at: writer[name])
             tree[name] = content
         }
-        if random.oneIn(4) { try replaceDirectory(in: &tree, &random) }
+        if random.oneIn(4) {
+            try replaceDirectory(in: &tree, &random)
+            rewritten += Self.nested
+        }
         try HostFile.store(StampedContent(size: commits), at: writer[Self.marker])
-        timeline.withLock { $0.trees.append(tree) }
+        timeline.withLock { timeline in
+            timeline.trees.append(tree)
+            for name in rewritten { timeline.rewritten[name] = commits }
+        }
         try writer.commit(&random)
         return commits
     }
@@ -168,9 +181,12 @@ final class MovingMounts: Sendable {
 
     /// A descriptor, a mapping or both, with the content that the first read returned.
     private struct Kept {
+        let name: String
         let content: StampedContent
-        let file: HostFile?
-        let mapping: HostMapping?
+        var file: HostFile?
+        var mapping: HostMapping?
+        /// The commit that the mount had reached before the open, and the number of commits after it.
+        let reached: Int
         let openedAt: Int
     }
 
@@ -187,12 +203,12 @@ final class MovingMounts: Sendable {
                 try checkSize(of: name)
             } else if random.oneIn(2), let old = random.pick(kept) {
                 try check(old, reader, &random)
-            } else if let opened = try open(name, reader, &random) {
+            } else if var opened = try open(name, reader, &random) {
                 for _ in 0..<random.below(5) { try check(opened, reader, &random) }
                 guard let slot = kept.indices.first(where: { kept[$0] == nil || random.oneIn(odds[$0]) }) else { continue }
-                let mapping = random.oneIn(2) ? try opened.file.map { try HostMapping($0) } : nil
-                let file = mapping != nil && random.oneIn(2) ? nil : opened.file
-                kept[slot] = Kept(content: opened.content, file: file, mapping: mapping, openedAt: opened.openedAt)
+                if random.oneIn(2), let file = opened.file { opened.mapping = try HostMapping(file) }
+                if opened.mapping != nil, random.oneIn(2) { opened.file = nil }
+                kept[slot] = opened
             }
         }
     }
@@ -235,9 +251,16 @@ final class MovingMounts: Sendable {
     private func open(_ name: String, _ reader: HostReader, _ random: inout HostRandom) throws -> Kept? {
         let method = reader.method(&random)
         let flags = O_RDONLY | (method == .direct ? GNUCalls.direct : 0)
+        let reached = timeline.withLock { $0.reached }
         guard let (file, allowed) = try observe(name, { try HostFile(moving[name], flags) }) else { return nil }
         let data = try reader.read(file, by: method)
-        guard let content = allowed.last(where: { $0.size == data.count && $0.difference(from: data) == nil }) else {
+        let matches = allowed.filter { content in
+            let sizes = content.size...longestSize(of: content, named: name, since: reached)
+            return Self.difference(of: content, from: data, sizes: sizes, isMapped: method == .mmap) == nil
+        }
+        // A direct read can return appended bytes before the kernel has the new size.
+        let sorted = matches.sorted { $0.size < $1.size }
+        guard let content = method == .direct ? sorted.first : sorted.last else {
             let nearest = allowed.last { $0.difference(from: UnsafeRawBufferPointer(rebasing: data.prefix(8)), sizes: 8...8) == nil }
             let found = nearest?.difference(from: data) ?? "got \(data.count) bytes, first \(StampedContent.describe(data, at: 0))"
             throw MountViolation("\(file.path): \(method.rawValue) after open: \(found); the file must be \(Self.list(allowed))")
@@ -245,18 +268,60 @@ final class MovingMounts: Sendable {
         run.count()
         // The kernel opens the backing file with the same flags, and splices from it with O_DIRECT even after fcntl(2) has cleared that.
         guard cache == nil || method != .direct else { return nil }
-        return Kept(content: content, file: file, mapping: nil, openedAt: commitCount)
+        return Kept(name: name, content: content, file: file, mapping: nil, reached: reached, openedAt: commitCount)
     }
 
     private func check(_ kept: Kept, _ reader: HostReader, _ random: inout HostRandom) throws {
         do {
-            if let mapping = kept.mapping, kept.file == nil || random.oneIn(3) { return try reader.expect(kept.content, in: mapping) }
-            guard let file = kept.file else { return }
-            if random.oneIn(4) { return try reader.expectSize(of: kept.content, in: file) }
-            try reader.expect(kept.content, in: file, by: reader.method(&random))
+            let shortest = shortestSize(of: kept)
+            // Call it after the read, during which the file may grow.
+            func sizes() -> ClosedRange<Int> {
+                shortest...max(shortest, longestSize(of: kept.content, named: kept.name, since: kept.reached))
+            }
+            func expect(_ data: UnsafeRawBufferPointer, _ source: String, isMapped: Bool) throws {
+                guard let found = Self.difference(of: kept.content, from: data, sizes: sizes(), isMapped: isMapped) else { return }
+                throw MountViolation("\(moving[kept.name]): \(source): \(found)")
+            }
+            if let mapping = kept.mapping, kept.file == nil || random.oneIn(3) {
+                try expect(try reader.read(mapping), "a mapping that was kept", isMapped: true)
+            } else if let file = kept.file, random.oneIn(4) {
+                let size = try file.size()
+                guard sizes().contains(size) else { throw MountViolation("\(file.path): fstat returned \(size) bytes, not \(sizes())") }
+            } else if let file = kept.file {
+                let method = reader.method(&random)
+                try expect(try reader.read(file, by: method), method.rawValue, isMapped: method == .mmap)
+            }
+            run.count()
         } catch {
             throw MountViolation("\(commitCount - kept.openedAt) commits after an open that read \(kept.content): \(error)")
         }
+    }
+
+    // MARK: Growth
+
+    /// The size that an open file must have reached.
+    private func shortestSize(of kept: Kept) -> Int {
+        timeline.withLock { timeline -> Int in
+            guard cache == nil, timeline.rewritten[kept.name] ?? 0 <= kept.reached else { return kept.content.size }
+            return max(kept.content.size, timeline.trees[timeline.reached][kept.name]?.size ?? 0)
+        }
+    }
+
+    /// The size to which a file may have grown since it had `content`, in commit `first` or later.
+    private func longestSize(of content: StampedContent, named name: String, since first: Int) -> Int {
+        guard cache == nil else { return content.size }
+        let states: [StampedContent] = timeline.withLock { $0.trees[first...].compactMap { $0[name] } }
+        return states.drop { $0 != content }.filter { $0.serial == content.serial }.map(\.size).max() ?? content.size
+    }
+
+    /// As on any file system, a mapping that is read while its file grows may have zeros from the former end to the end of that page.
+    private static func difference(of content: StampedContent, from data: UnsafeRawBufferPointer, sizes: ClosedRange<Int>, isMapped: Bool)
+        -> String?
+    {
+        guard isMapped, sizes.count > 1, let start = data.baseAddress, let zero = memchr(start, 0, data.count) else {
+            return content.difference(from: data, sizes: sizes)
+        }
+        return content.difference(from: UnsafeRawBufferPointer(start: start, count: UnsafeRawPointer(zero) - start), sizes: sizes)
     }
 
     private static func list(_ allowed: [StampedContent]) -> String {
