@@ -2,6 +2,7 @@
 
 import contextlib
 import itertools
+import json
 import mmap
 import os
 import random
@@ -11,6 +12,7 @@ import subprocess
 
 import pytest
 
+import atoll
 from clusters import wait_for
 from descriptors import READ_CALLS, Locker, assert_all, drop_pages, flags_for, identify, opened_files, outcome, read_all, read_mapping
 from mounts import HOME, MANUAL, files_in, prepared, run, sync
@@ -92,6 +94,65 @@ def test_an_open_file_keeps_its_content_size_and_attributes(volume, options, acc
         assert_new_opens_see_the_new_version()
         assert_all({case: outcome(observe, *case) for case in cases}, ("old", len(OLD), b"old"))
         assert_new_opens_see_the_new_version()
+
+
+@pytest.mark.parametrize("options", [(), FOLLOW], ids=["reload", "follower"])
+def test_a_reader_sees_appends_until_the_file_is_rewritten(volume, options):
+    """The log starts inline, gains chunks, and ends inside a page each time. The kernel has that page cached."""
+    content = OLD[:100]
+    hosts = Hosts(volume, {"log": content}, *options)
+    with opened_files() as open_file:
+        held = {call: open_file(hosts.point / "log", os.O_RDONLY | flags_for(call)) for call in READ_CALLS}
+        inode = os.fstat(held["read"]).st_ino
+
+        def assert_content():
+            copy = hosts.other / "copy"
+            assert_all({call: identify(read_all(descriptor, call, copy), log=content) for call, descriptor in held.items()}, "log")
+            assert os.fstat(held["read"]).st_size == len(content)
+
+        for size in (3_000, 9_000, len(OLD)):
+            assert_content()
+            with open(hosts.other / "log", "ab") as log:
+                log.write(OLD[len(content) : size])
+            content = OLD[:size]
+            hosts.move()
+        assert_content()
+        # `tail -F` starts again if the name has another inode number.
+        assert (hosts.point / "log").stat().st_ino == inode
+
+        with open(hosts.other / "log", "r+b") as log:
+            log.seek(len(OLD) - 1)
+            log.write(bytes([OLD[-1] ^ 1]) + b"longer, with one byte changed")
+        hosts.move()
+        drop_pages(held["read"])
+        assert_content()
+        assert json.loads(volume.cluster.cli("volume", "status", hosts.point, "--json").stdout)["outdated_files"] == ["log"]
+
+
+def test_a_reload_names_the_open_files_that_stay_old(cluster, volume):
+    changed = ["old/removed", "replaced", *(f"rewritten-{number:02}" for number in range(20))]
+    hosts = Hosts(volume, dict.fromkeys([*changed, "closed", "grown", "same"], b"old"))
+    with opened_files() as open_file:
+        for name in [*changed, "grown", "same"]:
+            open_file(hosts.point / name, os.O_RDONLY)
+        shutil.rmtree(hosts.other / "old")
+        (hosts.other / "replaced").unlink()
+        (hosts.other / "replaced").write_bytes(b"old and more")
+        for name in [*changed[2:], "closed"]:
+            (hosts.other / name).write_bytes(b"new")
+        with open(hosts.other / "grown", "ab") as file:
+            file.write(b" and more")
+        sync(hosts.other)
+        with open(hosts.point / "closed", "rb"):
+            assert "23 open files stay on an earlier version" in cluster.cli("volume", "reload", hosts.point).stdout
+        listed = "".join(f"  {name}\n" for name in changed[:20])
+        assert f"until reopened:\n{listed}  and 2 more\n" in cluster.cli("volume", "reload", hosts.point).stdout
+        reply = json.loads(cluster.cli("volume", "reload", hosts.point, "--json").stdout)
+        assert (reply["outdated_files"], reply["outdated_file_count"]) == (changed[:20], 22)
+        with pytest.warns(atoll.exception.OutdatedFileWarning, match="22 open files .*: old/removed, replaced, .* and 2 more") as caught:
+            atoll.VolumeMount(hosts.point).reload()
+        assert caught[0].filename == __file__
+    assert "earlier version" not in cluster.cli("volume", "reload", hosts.point).stdout
 
 
 def test_a_read_write_descriptor_of_a_changed_file_cannot_write(volume):

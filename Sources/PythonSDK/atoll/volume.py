@@ -202,8 +202,9 @@ class Volume(Handle):
         min_version: int | Receipt | None = None,
         discard: bool = False,
     ) -> None:
-        """Show other mounts' commits in the volume's mount. Open files keep their old content, or with "strict" prevent the reload.
+        """Show other mounts' commits in the volume's mount. With "strict", open files prevent the reload.
 
+        A reader of a file that has only grown sees the new bytes. Other open files keep their content, with an `OutdatedFileWarning`.
         A reload never commits: uncommitted changes raise `VolumeConflictError`, unless `discard` drops them.
         """
         self._in_mount(volume_mount.reload_request(mode, max_staleness, min_version, discard))

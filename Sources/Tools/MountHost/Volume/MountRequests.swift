@@ -25,6 +25,8 @@ struct MountReply {
     var warning: String?
     /// With a status: why background commits are refused.
     var commitError: String?
+    /// With a reload or a status.
+    var outdated: OutdatedFiles?
     /// With a status, and when they were requested.
     var followers: FollowerList?
 
@@ -37,6 +39,7 @@ struct MountReply {
             if let previousVersion { writer.field("previous_version", previousVersion.rawValue) }
             if let warning { writer.field("warning", warning) }
             if let commitError { writer.field("commit_error", commitError) }
+            outdated?.writeFields(to: &writer)
             followers?.writeFields(to: &writer)
             switch result {
             case .success(let value): writer.field("outcome", FileOutcome(value: value, cost: OperationCost()))
@@ -67,6 +70,7 @@ extension MountReply {
         (cacheBytes, uncachedChunks) = (json["cache_bytes"]?.uint64, json["uncached_chunks"]?.uint64 ?? 0)
         (previousVersion, warning) = (json["previous_version"]?.uint64.map(VersionID.init), json["warning"]?.text)
         commitError = json["commit_error"]?.text
+        outdated = OutdatedFiles(fieldsOf: json)
         if json["followers"] != nil { followers = try FollowerList(json: json) }
         if let outcome = json["outcome"] {
             result = .success(try FileOutcome(json: outcome).value)
@@ -118,6 +122,7 @@ struct MountRequestHandler: Sendable {
             }
         } catch { result = .failure(error) }
         var reply = MountReply(volume: current, result: result, usage: usage, cacheBytes: files.hasDiskCache ? settings.cache.limit : nil)
+        if case .success(.session) = result { reply.outdated = files.commits.outdatedFiles }
         if usage != nil {
             reply.commitError = endpoint.commitRefusal?.cause
             reply.uncachedChunks = await files.countUncachedChunks()

@@ -1,6 +1,7 @@
 import APIClient
 package import APISchema
 import Console
+import FUSEMount
 package import FileAPI
 import FileCommands
 import FileService
@@ -127,7 +128,9 @@ package enum VolumeSessionCommands {
         }
         guard case .session(let status) = try await reply.value(command) else { return true }
         if case .failure(let failure)? = reply.usage { warnUnmeasured(failure) }
-        show(status, reply.volume, usage: try? reply.usage?.get(), followers: reply.followers, commitError: reply.commitError, json)
+        show(
+            status, reply.volume, usage: try? reply.usage?.get(), followers: reply.followers, commitError: reply.commitError,
+            outdated: reply.outdated, json)
         return true
     }
 
@@ -171,7 +174,7 @@ package enum VolumeSessionCommands {
 
     private static func show(
         _ status: SessionStatus, _ volume: FilesystemReport, usage: VolumeUsage?, followers: FollowerList? = nil,
-        commitError: String? = nil, _ json: Bool
+        commitError: String? = nil, outdated: OutdatedFiles? = nil, _ json: Bool
     ) {
         guard !json else {
             return Show.json { writer in
@@ -180,6 +183,7 @@ package enum VolumeSessionCommands {
                     $0.field("session", status)
                     if let usage { $0.field("usage", usage) }
                     if let commitError { $0.field("commit_error", commitError) }
+                    outdated?.writeFields(to: &$0)
                     followers?.writeFields(to: &$0)
                 }
             }
@@ -193,6 +197,7 @@ package enum VolumeSessionCommands {
         Terminal.line(
             status.staged == 0 ? "Nothing is staged." : "\(status.staged) \(status.staged == 1 ? "change is" : "changes are") staged.")
         if let commitError { Terminal.line("Commits fail: \(Terminal.escaped(commitError)). So does fsync, until one succeeds.") }
+        outdated?.show()
         if let writer = status.writer { Terminal.line("Its exclusive writer is \(Terminal.escaped(writer.name)).") }
         if let usage {
             let history = "\(Show.bytes(usage.historyBytes)) in \(RetentionText.versions(usage.versions))"
