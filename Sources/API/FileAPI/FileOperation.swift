@@ -299,4 +299,7 @@ package enum ReloadMode: Hashable, Sendable {
     case exact(VersionID)
     /// As `latest`, and refused while files are open.
     case strict
+    /// As `local`, for a reload that no user has requested. It fails with `busy` if a file that is open for writing has changed or the
+    /// session's changes are set aside, and with `conflict` if nothing is newer. Requires feature level 20.
+    case lossless
 }

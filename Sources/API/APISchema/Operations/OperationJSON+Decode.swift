@@ -235,7 +235,10 @@ extension ReloadMode {
         case "min_commit": self = .minimum(VersionID(try json.unsigned("version")))
         case "exact": self = .exact(VersionID(try json.unsigned("version")))
         case "strict": self = .strict
-        default: throw JSON.invalid("mode", "must be latest, local, max_staleness, min_commit, exact or strict")
+        case "lossless":
+            guard try !json.bool("discard") else { throw JSON.invalid("discard", "cannot be combined with the mode lossless") }
+            self = .lossless
+        default: throw JSON.invalid("mode", "must be latest, local, max_staleness, min_commit, exact, strict or lossless")
         }
     }
 }

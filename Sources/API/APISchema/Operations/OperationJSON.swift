@@ -272,6 +272,7 @@ extension ReloadMode {
             writer.field("mode", "exact")
             writer.field("version", version.rawValue)
         case .strict: writer.field("mode", "strict")
+        case .lossless: writer.field("mode", "lossless")
         }
     }
 }

@@ -18,6 +18,7 @@ package struct NodeReport: Sendable, Hashable {
     package var featureLevel: UInt64?
     package var supportsExclusiveWriters: Bool { featureLevel ?? 0 >= 16 }
     package var supportsSilentCommits: Bool { featureLevel ?? 0 >= 17 }
+    package var supportsLosslessReloads: Bool { featureLevel ?? 0 >= 20 }
     package var supportedFeatureLevel: UInt64?
     /// Nil from a node of an older version.
     package var certificateExpiry: CertificateExpiry?

@@ -234,7 +234,9 @@ package final class CachingSession: MountableSession {
             }
         }
         if case .reload(_, discard: true) = operation { state.withLock { $0.sender.loss = nil } }
-        return try await reportingLoss(send)
+        guard case .reload(.lossless, _) = operation else { return try await reportingLoss(send) }
+        try requireNoLoss()
+        return try await send()
     }
 
     /// If the queue was dropped because the session had lost its changes, the session reports that itself.

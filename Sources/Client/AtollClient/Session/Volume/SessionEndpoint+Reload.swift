@@ -16,7 +16,7 @@ extension SessionEndpoint {
         if state.withLock({ $0.volume.isResumable }) {
             let status = try await prepareReload(asked, discard: discard, until: end)
             switch asked {
-            case .local, .exact: break
+            case .local, .exact, .lossless: break
             default: mode = .minimum(status.latest)
             }
         }
@@ -26,7 +26,7 @@ extension SessionEndpoint {
                 try await withSession(operation, until: end) { () async throws(FileFailure) in
                     guard work.begin() else { throw Self.cancelled(operation) }
                     return try await settling(operation, until: end) { link async throws(FileFailure) in
-                        if !discard, reportsLoss { try reportLoss() }
+                        if !discard, reportsLoss, mode != .lossless { try reportLoss() }
                         if !discard, let loss { throw loss }
                         return try await move(mode, discard: discard, link, end)
                     }
@@ -103,7 +103,8 @@ extension SessionEndpoint {
             state.volume.plainVersion = state.files.isEmpty ? status.version : nil
             (state.volume.hasStaged, state.volume.loss, state.volume.lostView) = (false, nil, nil)
             (state.volume.isRecovered, state.volume.setAside, state.volume.commitRefusal) = (false, nil, nil)
-            state.volume.mayBeReplaced = false
+            // Only a user can rule out that another host has replaced this one.
+            if mode != .lossless { state.volume.mayBeReplaced = false }
         }
         _ = try? await saveJournal()
         return status

@@ -24,6 +24,10 @@ extension VolumeCommitter {
         }
         switch mode {
         case .local: break
+        case .lossless:
+            let newest = try NamespaceProposer.latest(session, operation, node)
+            let target = ReplicationLag.completeState(of: newest, session.group, atLeast: volume.version, &node)
+            try LosslessReload.check(volume, target: target, newest: newest)
         case .strict:
             guard volume.handles.isEmpty else {
                 throw .failure(
@@ -63,7 +67,7 @@ extension VolumeCommitter {
         for stage in dropped?.stages ?? [] { node.emit(.dropStage(stage)) }
         let newest = try NamespaceProposer.latest(session, operation, node)
         var tree =
-            mode == .local
+            mode == .local || mode == .lossless
             ? ReplicationLag.completeState(of: newest, session.group, atLeast: dropped?.version ?? newest.version, &node) : newest
         if case .exact(let version) = mode {
             guard newest.history.contains(version) else { throw .refusal(.notFound, operation, "\(version) is no longer kept") }
