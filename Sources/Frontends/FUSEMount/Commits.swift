@@ -52,8 +52,16 @@ package struct Commits: Sendable {
 
     /// Moves a volume's mount to a newer version, and returns when programs see it.
     package func reload(_ mode: ReloadMode, discard: Bool, within limit: Duration) async throws(FileFailure) -> SessionStatus {
+        let status = try await switchVersion(mode, discard: discard, within: limit)
+        await renewal?.renew()
+        return status
+    }
+
+    /// A reload without the renewal of the kernel's caches.
+    func switchVersion(_ mode: ReloadMode, discard: Bool, within limit: Duration) async throws(FileFailure) -> SessionStatus {
         try await flushAll()
-        if let loss = inodes.with({ $0.takeLoss() }), !loss.wasReturned, !discard { throw loss.failure }
+        // No program would receive the error of a periodic reload, so the loss stays for the next sync.
+        if mode != .lossless, let loss = inodes.with({ $0.takeLoss() }), !loss.wasReturned, !discard { throw loss.failure }
         for closing in files.closes.all.values where mode == .strict { await closing.isOver.wait() }
         // If the node cannot compare the two versions, these attributes show whether a file that is being written has changed.
         for number in inodes.with({ $0.opens.written }) {
@@ -65,7 +73,6 @@ package struct Commits: Sendable {
         let dropsChanges = discard && session.snapshot.hasStaged
         let value = if dropsChanges, let resolver = files.calls.resolver { try await resolver.discarding(send) } else { try await send() }
         guard case .session(let status) = value else { throw FileValue.unexpected }
-        await renewal?.renew()
         return status
     }
 
@@ -93,22 +100,32 @@ package struct Commits: Sendable {
         _ = try await publish(background, within: limit)
     }
 
-    /// Changes wait during each attempt, so attempts are short, and rare while they fail.
-    package func commitInBackground(every pause: Duration) async {
+    /// Changes wait during each attempt, so attempts are short, and rare while they fail. A commit that leaves nothing staged is
+    /// followed by the reload that `reloads` is waiting for.
+    package func commitInBackground(every pause: Duration, reloads: PeriodicReload) async {
         let (shortest, longest) = (Duration.seconds(2), Duration.seconds(30))
         var (limit, rest, lastCause) = (shortest, pause, "")
         var unsynced = UnsyncedFiles()
         while (try? await Task.sleep(for: rest)) != nil {
-            for number in inodes.with({ unsynced.due(in: $0, now: .now) }) where !session.snapshot.isRecovering {
+            let wantsReload = reloads.isWaiting && lastCause.isEmpty && !session.snapshot.isCutOff
+            let plan = inodes.with { unsynced.plan(in: $0, now: .now, aligns: wantsReload) }
+            let reload: PeriodicReload? = wantsReload && !plan.leavesChanges && session.snapshot.hasStaged ? reloads : nil
+            await reload?.pauseChanges(except: plan.lasting)
+            for number in plan.due where !session.snapshot.isRecovering {
                 let isSynced = (try? await files.writer.flush(number, syncs: true)) != nil
                 if isSynced { unsynced.didSync(number, changed: inodes[number]?.changedHere) }
             }
-            guard case let snapshot = session.snapshot, snapshot.hasStaged, !snapshot.isRecovering else { continue }
+            guard case let snapshot = session.snapshot, snapshot.hasStaged, !snapshot.isRecovering else {
+                await reload?.resumeChanges(hasCommitted: false)
+                continue
+            }
             let began = ContinuousClock.now
             do throws(FileFailure) {
                 try await commitSettledFiles(within: limit)
                 (rest, limit, lastCause) = (pause, min(longest, max(shortest, (.now - began) * 2)), "")
+                await reload?.resumeChanges(hasCommitted: true)
             } catch {
+                await reload?.resumeChanges(hasCommitted: false)
                 if exchange(&lastCause, with: error.cause) != error.cause, !Task.isCancelled { files.calls.volume?.log("waits: \(error)") }
                 rest = error.isUndecided ? max(pause, limit * 4) : pause
                 // A large commit may need longer; one that reaches no majority does not improve by that.

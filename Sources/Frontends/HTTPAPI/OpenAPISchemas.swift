@@ -224,7 +224,7 @@ enum OpenAPISchemas {
         "Operation": {"type": "object", "required": ["op"], "properties": {"op": {"enum": [\(operations)]},
             "path": {"type": "string"}, "path_at": {"type": "integer",
             "description": "resolve the path relative to this inode instead of the root; likewise from_at, to_at, existing_at, new_at"}, "follow_links": {"type": "boolean", "default": true}, "cookie": {"type": "string"}, "limit": {"type": "integer"},
-            "mode": {"type": "string", "description": "open: read, write, create or replace; reload: latest, local, max_staleness, min_commit, exact or strict"},
+            "mode": {"type": "string", "description": "open: read, write, create or replace; reload: latest, local, max_staleness, min_commit, exact, strict or lossless"},
             "path_b64": {"type": "string"}, "from_b64": {"type": "string"}, "to_b64": {"type": "string"}, "name_b64": {"type": "string"},
             "existing_b64": {"type": "string"}, "new_b64": {"type": "string"}, "target_b64": {"type": "string"},
             "value_b64": {"type": "string"}, "from_offset": {"type": "integer"}, "to_offset": {"type": "integer"},

@@ -10,10 +10,10 @@ struct LockWarning: Sendable {
     private let record: SharedRecord
     private let isBackground: Bool
 
-    init(source: String, point: MountPoint, record: SharedRecord) {
+    init(source: String, point: MountPoint, record: SharedRecord, syntax: OptionSyntax) {
         text =
             "warning: locks on \(source) hold only within the mount at \(Terminal.escaped(point.path)), not between hosts; "
-            + "use a network file system for shared locks, or --refuse-locks to make them fail"
+            + "use a network file system for shared locks, or \(syntax.enabling([.refuseLocks])) to make them fail"
         self.record = record
         isBackground = Self.isStandardError(MountRecord.base(point) + ".log")
     }

@@ -83,9 +83,17 @@ package struct MountRun: Sendable {
         let reporter: FollowerReporter
     }
 
-    /// The mount of an `atoll run` has a `MountGuard` under it, and leaves signals to the run.
     private func begin(_ found: FilesystemReport, _ connection: Connection, isRun: Bool) async throws -> Served {
+        do { return try await start(found, connection, isRun: isRun) } catch var failure as CommandFailure {
+            failure.hint = settings.syntax.translating(failure.hint)
+            throw failure
+        }
+    }
+
+    /// The mount of an `atoll run` has a `MountGuard` under it, and leaves signals to the run.
+    private func start(_ found: FilesystemReport, _ connection: Connection, isRun: Bool) async throws -> Served {
         Allocator.configure()
+        try await requireSupport(connection)
         let delegate = MountSessionDelegate(volume: found.id.description, clientName: settings.clientName)
         let tag = try await followedTag(found, connection)
         let (attachment, inherited) = try await attach(to: found, connection, delegate, startingAt: tag?.version)
@@ -95,8 +103,8 @@ package struct MountRun: Sendable {
         (options.region, options.home) = (endpoint.nodes.region, found.location)
         options.readOnly = settings.readOnly || settings.at != nil
         options.isPinned = settings.at != nil && !settings.follows && found.id.kind == .volume
-        options.localLocks = settings.localLocks
-        options.refusesLocks = settings.refuseLocks
+        options.localLocks = settings.volume.isOn(.localLocks)
+        options.refusesLocks = settings.volume.isOn(.refuseLocks)
         (options.group, options.follows, options.usesPassthrough) = (settings.group, settings.follows, settings.usesPassthrough)
         (options.allowsOthers, options.fuseOptions) = (geteuid() == 0, settings.fuseOptions)
         if let seconds = settings.attributeCache { options.attributeSeconds = seconds }
@@ -145,7 +153,7 @@ package struct MountRun: Sendable {
             journal: journal)
         delegate.onMove.set { record.moved(to: $0) }
         delegate.onLoss.set { record.setLoss($0) }
-        let warning = LockWarning(source: options.source, point: point, record: record)
+        let warning = LockWarning(source: options.source, point: point, record: record, syntax: settings.syntax)
         files.onFirstLock { warning.show(lockedBy: $0) }
         // Before any request is served: a recovery could not identify a journal that has synced changes and no description.
         let description = Result { try record.describeJournal() }
@@ -167,7 +175,7 @@ package struct MountRun: Sendable {
             await attachment.abort()
             throw error
         }
-        if settings.localLocks {
+        if options.localLocks {
             Terminal.error("warning: locks hold within this machine only; other hosts of \(options.source) do not see them")
         }
         if let device = point.mounted?.device {
@@ -194,6 +202,13 @@ package struct MountRun: Sendable {
             reporter: reporter)
     }
 
+    private func requireSupport(_ connection: Connection) async throws {
+        guard settings.volume.isOn(.reloadEvery), try await !connection.client.status().supportsLosslessReloads else { return }
+        throw CommandFailure(
+            "mount", settings.source, "periodic reloads need feature level 20",
+            hint: "upgrade every node, or mount without \(settings.syntax.name(VolumeMountOptions.Name.reloadEvery.rawValue))")
+    }
+
     /// Also checks that the node can be followed. A region that is cut off starts on the position that it knows, and catches up later.
     private func followedTag(_ found: FilesystemReport, _ connection: Connection) async throws -> VersionTag? {
         guard settings.follows else { return nil }
@@ -218,10 +233,9 @@ package struct MountRun: Sendable {
 
     private func recorder(_ options: FUSEMount.MountOptions, home: RegionID) throws(MountFailure) -> MountRecorder? {
         guard let path = settings.record else { return nil }
-        let seconds = Int64(settings.commitEvery ?? 5)
         return try MountRecorder(
             path: LocalFiles.absolute(path), source: options.source, region: options.region, home: home.name,
-            commitPause: seconds > 0 ? .seconds(seconds) : nil)
+            commitPause: settings.volume.commitInterval)
     }
 
     private func end(_ served: Served) async throws {
@@ -243,9 +257,14 @@ package struct MountRun: Sendable {
     }
 
     private func background(_ files: MountedFiles, _ kind: FilesystemKind) -> [Task<Void, Never>] {
-        let seconds = settings.commitEvery ?? 5
-        guard kind == .volume, !settings.readOnly, settings.at == nil, seconds > 0 else { return [] }
-        return [Task { await files.commits.commitInBackground(every: .seconds(Int64(seconds))) }]
+        guard kind == .volume, !settings.readOnly, settings.at == nil else { return [] }
+        let reloads = PeriodicReload(files.commits)
+        var tasks: [Task<Void, Never>] = []
+        if let interval = settings.volume.reloadInterval { tasks.append(Task { await reloads.run(every: interval) }) }
+        if let interval = settings.volume.commitInterval {
+            tasks.append(Task { await files.commits.commitInBackground(every: interval, reloads: reloads) })
+        }
+        return tasks
     }
 
     private func unmountOnSignals(_ mount: FUSESession, _ end: MountEnd, on queue: DispatchQueue) {

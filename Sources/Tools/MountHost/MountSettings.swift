@@ -25,17 +25,12 @@ package struct MountSettings: Sendable {
     /// See `MountOptions.group`.
     package var group: UInt32?
     package var subPath: String?
-    /// Whether the mount claims to be the volume's only writer, and whether it replaces one that has.
-    package var isExclusive = false
-    package var takesOver = false
+    package var volume = VolumeMountOptions()
+    package var syntax = OptionSyntax.ofCaller
     /// Names the mount in commits, in the history of tags and in the list of followers.
     package var clientName: String?
-    /// Seconds between background commits; nil is 5, and 0 disables them.
-    package var commitEvery: UInt64?
     /// Seconds; nil selects the default of the kind.
     package var attributeCache: Double?
-    package var localLocks = false
-    package var refuseLocks = false
     /// Whether to fail if the primary region is not the client's.
     package var requireLocal = false
     /// The path of the request log.
@@ -56,6 +51,11 @@ package struct MountSettings: Sendable {
         self.timeoutPolicy = timeoutPolicy
     }
 
+    /// Whether the mount claims to be the volume's only writer, and whether it replaces one that has.
+    var isExclusive: Bool { volume.isOn(.exclusive) }
+    var takesOver: Bool { volume.isOn(.takeOver) }
+    /// Seconds between background commits; nil is 5, and 0 disables them.
+    var commitEvery: UInt64? { volume[.commitEvery] }
     var isFromHelper: Bool { !fuseOptions.isEmpty }
     var source: String { "\(kind.word)/\(name)" }
 

@@ -172,6 +172,7 @@ package final class FUSESession: @unchecked Sendable {
         let process = fuse_req_ctx(request)?.pointee.pid ?? 0
         let (trace, began) = (RequestTrace(), Date())
         let work = { @Sendable [self] () async in
+            await gate?.awaitResumption(subject)
             let error = await RequestTrace.$current.withValue(trace) { await self.answer(asked, interruption, body) }
             gate?.leave()
             // Before the next one begins where its number is free: what is shown does not miss what was answered.

@@ -8,7 +8,8 @@ import Primitives
 /// Field numbers are those of csi.proto.
 package struct ControllerPlugin: Sendable {
     /// The attributes that a StorageClass may set.
-    private static let parameters = ["kind", "environment", "region", "owner", "mode", "commitEvery", "keepVersions", "keepFor"]
+    private static let parameters =
+        ["kind", "environment", "region", "owner", "mode", "keepVersions", "keepFor"] + VolumeAttributes.optionKeys
 
     private let identity: PluginIdentity
     private let cluster: ClusterAccess

@@ -1,5 +1,6 @@
 import Console
 import Foundation
+import MountHost
 import NIOCore
 import Synchronization
 
@@ -123,12 +124,29 @@ package final class NodePlugin: Sendable {
             }
         }
         if let group = capability.group { arguments.append("--group=\(group)") }
-        var order = MountOrder(
-            target: target, identity: identity, label: attributes.label, endpoint: cluster.endpoint, arguments: arguments, pod: pod)
+        var options = attributes.options
         // An exclusive writer has the whole volume, whose other sub-paths may belong to other pods.
-        if capability.isSingleWriter, attributes.kind == .volume, !attributes.isReadOnly, attributes.subPath.isRoot {
-            order.isExclusive = try await cluster.withClient(token) { try await VolumeLookup.supportsExclusiveWriters($0) }
+        if capability.isSingleWriter, attributes.kind == .volume, !attributes.isReadOnly, attributes.subPath.isRoot,
+            options[.exclusive] != 0
+        {
+            let isSupported = try await cluster.withClient(token) { try await VolumeLookup.supportsExclusiveWriters($0) }
+            if isSupported {
+                options[.exclusive] = 1
+                if options[.takeOver] == nil { options[.takeOver] = 1 }
+                // The only writer is always current.
+                options[.reloadEvery] = nil
+            }
         }
+        let takesOver = options.isOn(.takeOver)
+        if takesOver {
+            options[.exclusive] = nil
+            options[.takeOver] = nil
+        }
+        // As arguments, because an older mounter refuses those that it does not know, and would ignore a new field.
+        let order = MountOrder(
+            target: target, identity: identity, label: attributes.label, endpoint: cluster.endpoint,
+            arguments: arguments + options.arguments,
+            pod: pod, isExclusive: takesOver)
         try await send(.publish(order: order, token: token))
     }
 

@@ -1,14 +1,17 @@
 import APIClient
 import FileAPI
 import FileCommands
+import MountHost
 import Primitives
 
 /// The `volumeAttributes` of an inline volume or a PersistentVolume. A pod's author chooses them, so none names a host or a local path.
 struct VolumeAttributes: Sendable {
-    private static let known = [
-        "name", "kind", "environment", "create", "subPath", "readOnly", "version", "follow", "commitEvery", "id", "region", "owner", "mode",
-        "passthrough", "warm", "keepVersions", "keepFor",
-    ]
+    static let optionKeys: [String] = VolumeMountOptions.Name.allCases.map { OptionSyntax.csi.name($0.rawValue) }
+    private static let known: [String] =
+        [
+            "name", "kind", "environment", "create", "subPath", "readOnly", "version", "follow", "id", "region", "owner", "mode",
+            "passthrough", "warm", "keepVersions", "keepFor",
+        ] + optionKeys
 
     /// The attributes without those that Kubernetes adds.
     let given: [String: String]
@@ -20,7 +23,7 @@ struct VolumeAttributes: Sendable {
     let version: VersionReference?
     let follows: Bool
     let followedTag: String?
-    let commitEvery: UInt64?
+    let options: VolumeMountOptions
     let isReadOnly: Bool
     let usesPassthrough: Bool
     let warms: Bool
@@ -63,9 +66,17 @@ struct VolumeAttributes: Sendable {
         creates = try value("create", "true or false") { Bool($0) } ?? false
         subPath = try value("subPath", "a path without '..'") { FilePath($0) } ?? .root
         version = try value("version", "a version number or a tag") { VersionReference($0) }
-        let follow = try value("follow", "true, false or a tag") { VersionTag.isValid(name: $0) ? $0 : nil } ?? "false"
+        var chosen = VolumeMountOptions()
+        for option in VolumeMountOptions.Name.allCases {
+            chosen[option] = try value(OptionSyntax.csi.name(option.rawValue), option.expectedValue) { option.parse($0) }
+        }
+        // The pods of a claim share its attributes. One that only reads stays current by following, and is no writer.
+        let readsClaim = readOnly && context["csi.storage.k8s.io/ephemeral"] != "true"
+        let defaultFollow = readsClaim && chosen.isOn(.reloadEvery) && given["version"] == nil ? "true" : "false"
+        for option in VolumeMountOptions.Name.allCases where readsClaim && option.isForWriters { chosen[option] = nil }
+        options = chosen
+        let follow = try value("follow", "true, false or a tag") { VersionTag.isValid(name: $0) ? $0 : nil } ?? defaultFollow
         (follows, followedTag) = (follow != "false", Bool(follow) == nil ? follow : nil)
-        commitEvery = try value("commitEvery", "0 to 3600 whole seconds") { UInt64($0).flatMap { $0 <= 3_600 ? $0 : nil } }
         isReadOnly = [try value("readOnly", "true or false") { Bool($0) } ?? false, readOnly, follows, version != nil].contains(true)
         id = try value("id", "the id of a file system of that kind") { [kind] in FilesystemID($0).flatMap { $0.kind == kind ? $0 : nil } }
         region = try value("region", "the name of a region") { RegionID($0) }
@@ -94,8 +105,11 @@ struct VolumeAttributes: Sendable {
         guard !follows || version == nil else {
             throw RPCError(.invalidArgument, "the attributes version and follow exclude each other; remove one")
         }
-        guard kind == .volume || !follows && version == nil && commitEvery == nil else {
-            throw RPCError(.invalidArgument, "the attributes version, follow and commitEvery are for volumes; remove them, or change kind")
+        guard kind == .volume || !follows && version == nil else {
+            throw RPCError(.invalidArgument, "the attributes version and follow are for volumes; remove them, or change kind")
+        }
+        if let obstacle = options.obstacle(kind: kind, isReadOnly: isReadOnly, .csi) {
+            throw RPCError(.invalidArgument, "invalid attributes: \(obstacle)")
         }
     }
 }

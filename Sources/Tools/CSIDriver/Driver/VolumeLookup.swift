@@ -10,7 +10,8 @@ struct VolumeLookup {
     let pod: PodReference?
     let client: APIClient
 
-    /// The arguments of `atoll mount`. They name an id and a version number, so that a second mount shows the same data.
+    /// The arguments of `atoll mount`, without `VolumeMountOptions`. They name an id and a version number, so that a second mount shows
+    /// the same data.
     /// `beforeWriting` gets the source of a writable volume, before any of its content is looked at.
     func mountArguments(beforeWriting: (String) async throws -> Void) async throws -> [String] {
         let advice = attributes.id == nil ? "correct the attribute 'name', or set create: \"true\"" : "create a new claim"
@@ -32,7 +33,6 @@ struct VolumeLookup {
         if attributes.isReadOnly { words.append("--read-only") }
         if let version, !attributes.follows { words.append("--at=\(version)") }
         if !attributes.subPath.isRoot { words.append("--sub-path=\(attributes.subPath)") }
-        if let seconds = attributes.commitEvery { words.append("--commit-every=\(seconds)") }
         if attributes.usesPassthrough { words.append("--passthrough") }
         if attributes.warms { words.append("--warm") }
         return words

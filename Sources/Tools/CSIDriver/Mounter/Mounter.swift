@@ -72,6 +72,7 @@ package actor Mounter {
             throw CommandFailure("csi mounter", stateDirectory, "another mounter uses it", hint: "stop that one first")
         }
         setenv(MountRecord.folderVariable, settings.directory + "/records", 1)
+        setenv(OptionSyntax.variable, OptionSyntax.csi.rawValue, 1)
         let (mounter, stop) = (try Mounter(settings), StopRequest())
         let listener = try await MounterSocket.listen(at: socket) { await mounter.reply(to: $0) }
         Terminal.error("the mounter is listening on \(socket)")

@@ -32,7 +32,7 @@ struct MountOrder: Codable, Sendable {
     /// The source and the options of `atoll mount`.
     let arguments: [String]
     let pod: PodReference?
-    /// Nil from an older driver.
+    /// Whether the mount is exclusive and takes the volume over when it first starts. `arguments` then have neither option.
     var isExclusive: Bool?
 
     var needsCache: Bool { arguments.contains("--passthrough") || arguments.contains("--warm") }

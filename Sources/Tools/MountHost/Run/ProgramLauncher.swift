@@ -65,6 +65,8 @@ package struct ProgramLauncher {
         -> Int32
     {
         var variables = variables
+        // The program's own commands take flags.
+        variables.updateValue(nil, forKey: OptionSyntax.variable)
         let endpoint = cluster.endpoint ?? ProcessInfo.processInfo.environment["ATOLL_ENDPOINT"]
         if cluster.dataDirectory != nil || endpoint == nil {
             // Absolute, so that it still names the cluster after the program changes its directory.

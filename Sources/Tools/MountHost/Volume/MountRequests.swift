@@ -173,7 +173,7 @@ struct MountRequestHandler: Sendable {
             throw FileFailure(
                 .notPermitted, operation: "reload", object: "mount",
                 cause: "it follows \(settings.followedTag ?? "new versions") by itself",
-                hint: "mount it without --follow to choose when it moves")
+                hint: "mount it without \(settings.syntax.name("follow")) to choose when it moves")
         case .reload(let mode, let discard):
             return .session(try await files.commits.reload(mode, discard: discard, within: limit ?? APILimits.timeout))
         case .sessionStatus: return .session(try await files.commits.sessionStatus(within: limit ?? APILimits.timeout))

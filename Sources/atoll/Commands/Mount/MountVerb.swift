@@ -15,8 +15,8 @@ struct MountVerb: AsyncParsableCommand {
             their dashes.
 
             A volume mount shows a snapshot taken at mount time, plus its own writes. Writes are staged, then committed every few \
-            seconds, on `sync MOUNTPOINT` and on unmount. No commit changes what the mount sees: run `atoll volume reload` to see other \
-            clients' commits. Locks on a volume hold only within one mount.
+            seconds, on `sync MOUNTPOINT` and on unmount. No commit changes what the mount sees: run `atoll volume reload`, or pass \
+            --reload-every, to see other clients' commits. Locks on a volume hold only within one mount.
 
             Examples:
               atoll mount volume/models ./mnt --region ap-northeast-1
@@ -48,12 +48,9 @@ struct MountVerb: AsyncParsableCommand {
     var onUnreachable = Unreachable.block
     @Option(help: ArgumentHelp("With --on-unreachable fail: timeout for each operation (default 30).", valueName: "seconds"))
     var timeout: Double?
-    @Option(help: ArgumentHelp("For volumes: background commit interval (default 5; 0 disables it).", valueName: "seconds"))
-    var commitEvery: UInt64?
     @Option(help: ArgumentHelp("How long to cache names and attributes (default 3; for volumes, until a reload).", valueName: "seconds"))
     var attributeCache: Double?
-    @OptionGroup var locks: VolumeLockOptions
-    @OptionGroup var writer: WriterOptions
+    @OptionGroup var volume: VolumeMountFlags
     @Option(help: ArgumentHelp("Log each request to this file, one per line.", valueName: "file"))
     var accessLog: String?
     @Option(help: ArgumentHelp("Record operations to this trace file, for `atoll compare --trace`.", valueName: "file"))
@@ -80,15 +77,13 @@ struct MountVerb: AsyncParsableCommand {
             guard onUnreachable == .fail else { throw ValidationError("--timeout requires --on-unreachable fail") }
             guard (0.1...600).contains(timeout) else { throw ValidationError("--timeout takes 0.1 to 600 seconds") }
         }
-        if let commitEvery, commitEvery > 3_600 { throw ValidationError("--commit-every takes 0 to 3600 seconds") }
         if let attributeCache, !(0...3_600).contains(attributeCache) { throw ValidationError("--attribute-cache takes 0 to 3600 seconds") }
         guard foreground || !endWithInput else { throw ValidationError("--end-with-input requires --foreground") }
         if let clientName, !(1...400).contains(clientName.utf8.count) { throw ValidationError("--client-name takes 1 to 400 bytes") }
         guard group != .max else { throw ValidationError("--group takes 0 to 4294967294") }
         let (kind, _, at, follow) = try parts()
-        guard kind == .volume || (commitEvery == nil && !locks.localLocks) else {
-            throw ValidationError("--commit-every and --local-locks are for volumes")
-        }
+        let isReadOnly = readOnly || at != nil || follow != nil
+        if let obstacle = volume.options.obstacle(kind: kind, isReadOnly: isReadOnly, syntax) { throw ValidationError(obstacle) }
         if let follow {
             guard kind == .volume, at == nil else { throw ValidationError("--follow is for volumes, and cannot be combined with --at") }
             guard follow == Self.everyVersion || VersionTag.isValid(name: follow) else {
@@ -96,14 +91,12 @@ struct MountVerb: AsyncParsableCommand {
             }
         }
         guard !warm || follow != nil else { throw ValidationError("--warm requires --follow; for other mounts, use `atoll volume warm`") }
-        guard !passthrough || kind == .volume && (readOnly || at != nil || follow != nil) else {
+        guard !passthrough || kind == .volume && isReadOnly else {
             throw ValidationError("--passthrough is for volumes, and requires --read-only, --at or --follow")
         }
-        guard !writer.exclusive || kind == .volume && !readOnly && at == nil && follow == nil else {
-            throw ValidationError("--exclusive is for writable mounts of volumes")
-        }
-        guard kind == .volume || !locks.refuseLocks else { throw ValidationError("--refuse-locks is for volumes") }
     }
+
+    private var syntax: OptionSyntax { fuseOption.isEmpty ? .ofCaller : .fstab }
 
     /// The value of a `--follow` without a tag.
     static let everyVersion = "*"
@@ -158,9 +151,7 @@ struct MountVerb: AsyncParsableCommand {
         (settings.usesPassthrough, settings.warms) = (passthrough, warm)
         (settings.readOnly, settings.at, settings.subPath) = (readOnly || follow != nil, at, subPath)
         (settings.follows, settings.followedTag, settings.group) = (follow != nil, follow == Self.everyVersion ? nil : follow, group)
-        (settings.isExclusive, settings.takesOver) = (writer.exclusive, writer.takeOver)
-        (settings.commitEvery, settings.attributeCache) = (commitEvery, attributeCache)
-        (settings.localLocks, settings.refuseLocks) = (locks.localLocks, locks.refuseLocks)
+        (settings.volume, settings.syntax, settings.attributeCache) = (volume.options, syntax, attributeCache)
         (settings.accessLog, settings.record, settings.clientName) = (accessLog, record, clientName)
         (settings.requireLocal, settings.endWithInput, settings.fuseOptions) = (distance.requireLocal, endWithInput, fuseOption)
         return settings

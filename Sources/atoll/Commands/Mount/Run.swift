@@ -1,4 +1,5 @@
 import ArgumentParser
+import AtollClient
 import LocalCluster
 import MountHost
 
@@ -27,14 +28,14 @@ struct Run: AsyncParsableCommand {
         help: ArgumentHelp(
             """
             File system and mount path. The source is KIND/NAME[@VERSION][/SUBDIRECTORY]. Add :ro for read-only, or :follow to also move \
-            with the source's tag, or without one to each new version. Give one for each file system.
-            """, valueName: "source:path[:ro|:follow]"), transform: RunMount.init)
+            with the source's tag, or without one to each new version. The options for volumes below may follow too, for this mount \
+            alone, as in :reload-every=5,refuse-locks. Give one for each file system.
+            """, valueName: "source:path[:options]"), transform: RunMount.init)
     var mount: [RunMount] = []
     @OptionGroup var cache: CacheOptions
     @Flag(help: "For the read-only volumes: cache whole files, which the kernel reads directly, as with `atoll mount --passthrough`.")
     var passthrough = false
-    @OptionGroup var locks: VolumeLockOptions
-    @OptionGroup var writer: WriterOptions
+    @OptionGroup var volumes: VolumeMountFlags
     @Option(
         help: ArgumentHelp(
             "With a single --mount: record operations to this trace file, for `atoll compare --trace`.", valueName: "file"))
@@ -61,15 +62,16 @@ struct Run: AsyncParsableCommand {
         guard Set(mount.map { $0.isVolume ? $0.name.name : $0.source }).count == mount.count else {
             throw ValidationError("--mount: a file system can be mounted only once")
         }
-        guard locks.words.isEmpty || mount.contains(where: \.isVolume) else {
-            throw ValidationError("--local-locks and --refuse-locks apply to volumes, and no --mount names one")
+        for flag in volumes.options.given where !mount.contains(where: { $0.takes(flag) }) {
+            throw ValidationError("--\(flag.rawValue) applies to \(flag.isForWriters ? "writable " : "")volumes, and no --mount names one")
+        }
+        for one in mount {
+            let obstacle = one.options(with: volumes.options).obstacle(kind: one.kind, isReadOnly: one.isReadOnlyVolume, .fstab)
+            if let obstacle { throw ValidationError("--mount \(one.source): \(obstacle)") }
         }
         guard !passthrough || mount.contains(where: \.isReadOnlyVolume) else {
             throw ValidationError(
                 "--passthrough applies to volumes that are mounted with :ro, :follow or @VERSION, and no --mount names one")
-        }
-        guard !writer.exclusive || mount.contains(where: { $0.isVolume && !$0.isReadOnlyVolume }) else {
-            throw ValidationError("--exclusive applies to writable volumes, and no --mount names one")
         }
         guard record == nil || mount.count == 1 else {
             throw ValidationError("--record requires exactly one --mount: a trace covers one file system")
@@ -78,21 +80,17 @@ struct Run: AsyncParsableCommand {
 
     func run() async throws {
         let target = ClientTarget(cluster: cluster, environment: scope.name, region: region, limit: nil)
-        let mounts = mount.map { mount in ProgramLauncher.Mount(path: mount.path) { try settings(for: mount) } }
+        let mounts = mount.map { mount in ProgramLauncher.Mount(path: mount.path) { try settings(for: mount, target) } }
         try await ProgramLauncher(command, target: target, app: app).run(with: mounts)
     }
 
-    /// Parses the equivalent `atoll mount` command, so that its validation applies.
-    private func settings(for mount: RunMount) throws -> MountSettings {
-        var words = [mount.source, mount.path, "-e", scope.name, "--workspace", "default"] + mount.words + cache.words
-        if mount.isVolume { words += locks.words }
-        if mount.isVolume, !mount.isReadOnlyVolume { words += writer.words }
-        if passthrough, mount.isReadOnlyVolume { words.append("--passthrough") }
-        if let region { words += ["--region", region] }
-        if let record { words += ["--record", record] }
-        if let folder = cluster.dataDirectory { words += ["--data-dir", folder] }
-        if let endpoint = cluster.endpoint { words += ["--endpoint", endpoint] }
-        if let file = cluster.tokenFile { words += ["--token-file", file] }
-        return try MountVerb.parse(words).settings()
+    private func settings(for mount: RunMount, _ target: ClientTarget) throws -> MountSettings {
+        let usesPassthrough = passthrough && mount.isReadOnlyVolume
+        let storage = try cache.resolved(isRequired: usesPassthrough)
+        var settings = MountSettings(kind: mount.kind, name: mount.name.name, target: target, cache: storage, timeoutPolicy: .block)
+        (settings.readOnly, settings.follows, settings.subPath) = (mount.readOnly, mount.follows, mount.subPath)
+        if mount.follows { settings.followedTag = mount.name.version } else { settings.at = mount.name.version }
+        (settings.volume, settings.usesPassthrough, settings.record) = (mount.options(with: volumes.options), usesPassthrough, record)
+        return settings
     }
 }

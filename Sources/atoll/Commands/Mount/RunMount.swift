@@ -1,31 +1,52 @@
 import ArgumentParser
 import Console
 import Foundation
+import MountHost
+import Primitives
 
-/// `--mount volume/NAME[@VERSION][/SUBDIRECTORY]:/path[:ro|:follow]` of `atoll run`.
+/// `--mount volume/NAME[@VERSION][/SUBDIRECTORY]:/path[:OPTION,…]` of `atoll run`.
 struct RunMount: Sendable {
     /// `KIND/NAME[@VERSION]`.
     let source: String
     let name: FilesystemName
-    let isReadOnlyVolume: Bool
+    let subPath: String?
     let path: String
-    /// The options of `atoll mount` that the argument stands for.
-    let words: [String]
+    let follows: Bool
+    let readOnly: Bool
+    private let own: VolumeMountOptions
 
     init(_ argument: String) throws {
-        var parts = argument.split(separator: ":", omittingEmptySubsequences: false).map(String.init)
-        let mode = parts.count == 3 && ["ro", "follow"].contains(parts[2]) ? parts.removeLast() : nil
-        guard parts.count == 2 else { throw ValidationError("expected SOURCE:PATH, SOURCE:PATH:ro or SOURCE:PATH:follow") }
+        let parts = argument.split(separator: ":", omittingEmptySubsequences: false).map(String.init)
+        let forms = "expected SOURCE:PATH, SOURCE:PATH:ro, SOURCE:PATH:follow or SOURCE:PATH:OPTION,…"
+        guard parts.count == 2 || parts.count == 3 else { throw ValidationError(forms) }
+        let words: [String] = parts.count == 3 ? parts[2].components(separatedBy: ",") : []
+        var options = VolumeMountOptions()
+        for word in words where word != "ro" && word != "follow" {
+            if let problem = options.add(word) { throw ValidationError("\(problem); \(forms)") }
+        }
         let segments = parts[0].split(separator: "/", maxSplits: 2, omittingEmptySubsequences: false)
-        (source, path) = (segments.prefix(2).joined(separator: "/"), parts[1])
-        name = try MountVerb.parse(source: source, following: mode == "follow")
-        guard name.kind == .volume || mode != "follow" else { throw ValidationError("only a volume can be followed") }
-        var words: [String] = mode.map { $0 == "ro" ? ["--read-only"] : ["--follow=\(MountVerb.everyVersion)"] } ?? []
-        if segments.count == 3 { words.append("--sub-path=/\(segments[2])") }
-        (self.words, isReadOnlyVolume) = (words, name.kind == .volume && (mode != nil || name.version != nil))
+        (source, path, own) = (segments.prefix(2).joined(separator: "/"), parts[1], options)
+        (follows, readOnly) = (words.contains("follow"), words.contains("follow") || words.contains("ro"))
+        subPath = segments.count == 3 ? "/\(segments[2])" : nil
+        name = try MountVerb.parse(source: source, following: follows)
+        guard name.kind == .volume || !follows else { throw ValidationError("only a volume can be followed") }
     }
 
-    var isVolume: Bool { name.kind == .volume }
+    var kind: FilesystemKind { name.kind == .nfs ? .nfs : .volume }
+    var isVolume: Bool { kind == .volume }
+    var isReadOnlyVolume: Bool { isVolume && (readOnly || name.version != nil) }
+
+    /// Whether a flag of the command applies to this mount.
+    func takes(_ option: VolumeMountOptions.Name) -> Bool {
+        isVolume && !(option.isForWriters && isReadOnlyVolume) && !(option == .reloadEvery && own.isOn(.exclusive))
+    }
+
+    /// Its own options take precedence over the command's.
+    func options(with shared: VolumeMountOptions) -> VolumeMountOptions {
+        var options = own
+        for option in shared.given where takes(option) && own[option] == nil { options[option] = shared[option] }
+        return options
+    }
 
     /// As mounts are given to programs: canonical, absolute, and not where the system has its own.
     var obstacle: String? {

@@ -1,0 +1,31 @@
+import ArgumentParser
+import MountHost
+
+/// The flags for `VolumeMountOptions`.
+struct VolumeMountFlags: ParsableArguments {
+    @Option(help: ArgumentHelp("For volumes: background commit interval (default 5; 0 disables it).", valueName: "seconds"))
+    var commitEvery: UInt64?
+    @Option(
+        help: ArgumentHelp("For writable volumes: reload this often, whenever that loses nothing (default 0: never).", valueName: "seconds")
+    )
+    var reloadEvery: UInt64?
+    @Flag(help: "For volumes: fail flock and fcntl locks with EOPNOTSUPP. By default they hold within the mount, not between hosts.")
+    var refuseLocks = false
+    @Flag(help: "For volumes: leave locks to the kernel, allow the lock files of flufl.lock, and warn when mounting.")
+    var localLocks = false
+    @Flag(help: "For volumes: be the only writer. Other clients can read, and their changes are refused.")
+    var exclusive = false
+    @Flag(help: "With --exclusive: replace a dead or unreachable writer. Its uncommitted changes are set aside.")
+    var takeOver = false
+
+    var options: VolumeMountOptions {
+        var options = VolumeMountOptions()
+        options[.commitEvery] = commitEvery
+        options[.reloadEvery] = reloadEvery
+        let switches: [VolumeMountOptions.Name: Bool] = [
+            .refuseLocks: refuseLocks, .localLocks: localLocks, .exclusive: exclusive, .takeOver: takeOver,
+        ]
+        for (name, isOn) in switches where isOn { options[name] = 1 }
+        return options
+    }
+}
