@@ -4,7 +4,7 @@ import contextlib
 import copy
 import dataclasses
 from collections.abc import Generator, Iterator
-from typing import IO, ClassVar
+from typing import IO, Any, ClassVar
 
 from typing_extensions import Self
 
@@ -111,15 +111,46 @@ class Handle:
                     block = next(blocks, b"")
         return written
 
-    def with_mount_options(self, *, read_only: bool | None = None, sub_path: _names.PathLike | None = None) -> Self:
-        """A handle whose mounts are read-only, or show one directory, which is created if it is missing. Other calls are unaffected."""
+    def with_mount_options(
+        self,
+        *,
+        read_only: bool | None = None,
+        sub_path: _names.PathLike | None = None,
+        commit_every: int | None = None,
+        reload_every: int | None = None,
+        exclusive: bool | None = None,
+        take_over: bool | None = None,
+        refuse_locks: bool | None = None,
+        local_locks: bool | None = None,
+    ) -> Self:
+        """A handle whose mounts are read-only, or show one directory, which is created if it is missing. Other calls are unaffected.
+
+        The other options are for volumes, and are those of `atoll mount`. None keeps a setting.
+
+        - `commit_every`: seconds between background commits (default 5; 0 disables them).
+        - `reload_every`: seconds between reloads, which happen whenever they lose nothing (default 0: never).
+        - `exclusive`: be the volume's only writer; a function then has one worker. `take_over` replaces a dead or unreachable writer.
+        - `refuse_locks`: fail flock and fcntl locks, which never hold between hosts. `local_locks` leaves them to the kernel instead.
+        """
         if self._refuses_writes:
             raise InvalidError("read_only() cannot be combined with with_mount_options(); pass read_only=True there instead")
         directory = self._options.sub_path if sub_path is None else _names.normal_path(sub_path)
         if ":" in directory:
             raise InvalidError(f"invalid sub_path {directory!r}: it may not contain ':'")
         is_read_only = self._options.read_only if read_only is None else bool(read_only)
-        return self._with(dataclasses.replace(self._options, read_only=is_read_only, sub_path=directory))
+        passed: dict[str, Any] = {
+            "commit_every": commit_every,
+            "reload_every": reload_every,
+            "exclusive": exclusive,
+            "take_over": take_over,
+            "refuse_locks": refuse_locks,
+            "local_locks": local_locks,
+        }
+        changes = {name: value for name, value in passed.items() if value is not None}
+        options = dataclasses.replace(self._options, read_only=is_read_only, sub_path=directory, **changes)
+        if self._kind != "volume" and options.for_volumes:
+            raise InvalidError(f"{options.for_volumes[0]} is for volumes; remove it")
+        return self._with(options)
 
     @immediate
     def mount(self, path: _names.PathLike, *, region: str | None = None) -> Context[str]:

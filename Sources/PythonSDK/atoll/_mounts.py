@@ -15,22 +15,14 @@ from . import _names, _program, _threads
 from ._api import catalog, errors
 from ._api.files import Files
 from ._lifeline import Lifeline
+from ._mount_options import SYNTAX_VARIABLES
+from ._mount_options import MountOptions as MountOptions
 from .client import Client
 from .exception import ExecutionError, InvalidError, TimeoutError
 
 _MOUNT_TIMEOUT_S = 90
 # The program gives its final commit 60 s.
 UNMOUNT_TIMEOUT_S = 90
-
-
-@dataclass(frozen=True)
-class MountOptions:
-    read_only: bool = False
-    sub_path: str = "/"
-    # A tag or a snapshot's name, until `Handle._pinned_options` replaces it with a number.
-    version: int | str | None = None
-    # True follows the newest version, and a string a tag.
-    follow: bool | str = False
 
 
 @dataclass(frozen=True)
@@ -52,7 +44,9 @@ class Source:
     def run_argument(self, path: str) -> str:
         """For `atoll run --mount`."""
         version = "" if self.options.version is None else f"@{self.options.version}"
-        return f"{self.record.kind}/{self.record.id}{version}{self.options.sub_path.rstrip('/')}:{path}{':ro' * self.options.read_only}"
+        argument = f"{self.record.kind}/{self.record.id}{version}{self.options.sub_path.rstrip('/')}:{path}"
+        words = ["ro"] * self.options.read_only + self.options.volume_words()
+        return f"{argument}:{','.join(words)}" if words else argument
 
     def mount_arguments(self) -> list[str]:
         """The options of `atoll mount`."""
@@ -61,7 +55,7 @@ class Source:
             arguments.append(f"--at={self.options.version}")
         if self.options.follow:
             arguments += ["--follow"] if self.options.follow is True else ["--follow", self.options.follow]
-        return arguments + ["--read-only"] * self.options.read_only
+        return arguments + ["--read-only"] * self.options.read_only + [f"--{word}" for word in self.options.volume_words()]
 
 
 # By mount point.
@@ -95,7 +89,7 @@ def mounted(client: Client, source: Source, directory: str, region: str | None) 
         *source.mount_arguments(),
     ]
     command = [_program.find(subject), *arguments, *([f"--region={region}"] if region else [])]
-    variables = client._child_variables(region)
+    variables = client._child_variables(region) | SYNTAX_VARIABLES
     with contextlib.ExitStack() as stack:
         if not os.path.exists(directory):
             os.makedirs(directory, exist_ok=True)

@@ -130,6 +130,7 @@ def from_response(response: httpx.Response, subject: str, path: str | None) -> e
         return InvalidIdError(f"cannot {subject}: {cause}; {hint}")
     if cause.startswith("unknown region "):
         code = "invalid"
+    hint = hint.replace("--exclusive --take-over", "with_mount_options(exclusive=True, take_over=True)")
     return _BY_CODE.get(code, exception.InvalidError)(f"cannot {subject}: {cause}" + (f"; {hint}" if hint else ""))
 
 

@@ -97,8 +97,8 @@ class Definition(Wrapper):
             regions=options.regions,
             timeout=options.timeout,
             retries=options.retries,
-            # Only one process can listen on the server's port.
-            max_workers=1 if self._has_own_server else options.max_workers,
+            # Only one process can listen on the server's port, or be a volume's exclusive writer.
+            max_workers=1 if self._has_own_server or options.has_exclusive_mount else options.max_workers,
             idle_timeout=options.idle_timeout,
             parameters=self._parameters,
             env=options.env,

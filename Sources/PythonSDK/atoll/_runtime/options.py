@@ -52,6 +52,10 @@ class Options:
     # The message of the `UnsupportedError` that a remote call raises.
     refusal: str | None = None
 
+    @property
+    def has_exclusive_mount(self) -> bool:
+        return any(handle._options.exclusive for handle in self.mounts.values())
+
     def declared(self, caller: str, arguments: Mapping[str, Any], stacklevel: int = 4) -> "Options":
         """As `updated`, for all of Modal's arguments, including old, ignored and unsupported ones."""
         options, other = self, {name: value for name, value in arguments.items() if name not in ("serialized", "include_source")}
@@ -146,6 +150,8 @@ class Options:
             if not isinstance(max_containers, int) or max_containers < 1:
                 raise InvalidError(f"invalid max_containers {max_containers!r}: expected a positive integer")
             options = replace(options, max_workers=min(max_containers, _WORKERS_MAX))
+        if options.has_exclusive_mount and (options.max_workers or 1) > 1:
+            raise InvalidError("a volume with exclusive=True can be mounted by only one worker; remove max_containers, or exclusive")
         if not isinstance(image, Recipe | None):
             raise InvalidError(f"invalid image: expected an Image, not {type(image).__name__}; use Image.debian_slim()")
         if not isinstance(schedule, Period | Cron | None):

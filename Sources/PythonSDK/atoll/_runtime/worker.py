@@ -15,6 +15,7 @@ from dataclasses import dataclass, field, replace
 from .. import _program, _python, _threads
 from .._image.environment import Environment
 from .._lifeline import Lifeline
+from .._mount_options import SYNTAX_VARIABLES
 from .._mounts import UNMOUNT_TIMEOUT_S
 from ..exception import ExecutionError, FunctionTimeoutError
 from . import mount_points
@@ -99,6 +100,7 @@ class Worker:
         if setup.settings.mounts:
             mounts = [f"--mount={source.run_argument(path)}" for path, source in setup.settings.mounts]
             run = [_program.find("mount file systems for a function"), "run", f"--region={region}", *mounts, "--"]
+            variables = variables | SYNTAX_VARIABLES
         # The loader and the interpreter read these at start. The others go through the channel, so that `atoll run` does not get them.
         variables = variables | {name: value for name, value in setup.variables.items() if name.startswith(("LD_", "PYTHON"))}
         search_path = environment.search_path(setup.variables)
