@@ -155,7 +155,7 @@ extension FileOperation {
         case .resume(.settle), .resume(.checkpoint), .resume(.attempt): ("resume", .idempotent, .volume, .none, .version, [], .brief)
         case .resume(.release), .resume(.changeWriter(.release)): ("resume", .idempotent, .volume, .none, .releases, [], .brief)
         case .resume(.begin), .resume(.prepareReload), .resume(.reopen), .resume(.changeWriter(.claim)), .resume(.confirm),
-            .resume(.restore), .resume(.dropUnsynced):
+            .resume(.restore), .resume(.dropUnsynced), .resume(.changeWriter(.lease)), .resume(.confirmWriter):
             ("resume", .idempotent, .volume, .none, [], [], .brief)
         case .mount(.keepViews), .mount(.compare), .mount(.identify): ("mount", .query, .volume, .none, [], [], .brief)
         case .mount(.dropOrphan): ("mount", .repeatableChange, .volume, .none, [], .batch, .brief)

@@ -98,6 +98,10 @@ package enum NodeMutant: Hashable, Sendable {
     case recoveryUnchecked
     /// A commit carries the current claim instead of its session's.
     case formerWriterAdmitted
+    /// An exclusive writer's syncs are acknowledged without a valid lease.
+    case syncWithoutLease
+    /// A takeover counts as complete although the former writer's node has not committed.
+    case handoverWithoutCommit
     /// Recovered changes stay published when a successor that lacks them changes the same directories.
     case successorIgnored
     /// A commit that changes only a file's mode also restores its old content.

@@ -345,6 +345,8 @@ enum OpenAPISchemas {
             "own_versions": {"type": "array", "items": {"type": "integer"}},
             "accepts_large_fills": {"type": "boolean"}, "accepts_mount_steps": {"type": "boolean"}, "keeps_receipts": {"type": "boolean"},
             "checks_names": {"type": "boolean"}, "writer": {"type": "object", "properties": {"name": {"type": "string"},
+            "takeover": {"type": "object", "properties": {"from": {"type": "string"}, "version": {"type": "integer"},
+            "complete": {"type": "boolean"}, "cause": {"type": "string"}}},
             "claim": {"type": "integer"}, "since_ns": {"type": "string", "description": "a decimal number"}}},
             "lag": {"type": "array", "description": "session outcome, volumes only", "items": {"$ref": "#/components/schemas/RegionLag"}}}},
         "Stored": {"type": "object", "properties": {"bytes": {"type": "integer"}, "receipt": {"$ref": "#/components/schemas/Receipt"},

@@ -72,7 +72,9 @@ extension MountRun {
     var name: String { settings.clientName ?? "\(LocalUser.host):\(point.path)" }
 
     private func acquire(_ volume: FilesystemID, on node: RegionNodes.Node) async throws -> (claim: ExclusiveClaim, version: VersionID) {
-        do throws(FileFailure) { return try await ExclusiveClaim.acquire(volume, as: name, takeOver: settings.takesOver, on: node) } catch {
+        do throws(FileFailure) {
+            return try await ExclusiveClaim.acquire(volume, source: settings.name, as: name, takeOver: settings.takesOver, on: node)
+        } catch {
             var failure = CommandFailure(error, "mount")
             failure.object = settings.source
             throw failure

@@ -182,6 +182,10 @@ extension SessionStatus {
         writer = ExclusiveWriter(
             claim: try exclusive.unsigned("claim"), name: try exclusive.string("name"),
             since: WallTime(nanoseconds: Int64(bitPattern: try exclusive.identifier("since_ns"))))
+        guard let takeover = exclusive["takeover"] else { return }
+        var found = Takeover(former: try takeover.string("from"), version: VersionID(try takeover.unsigned("version")), gap: nil)
+        if try !takeover.bool("complete") { found.gap = try takeover.string("cause") }
+        writer?.takeover = found
     }
 }
 

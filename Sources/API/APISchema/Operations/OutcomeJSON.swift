@@ -245,6 +245,18 @@ extension ExclusiveWriter: JSONEncodable {
             $0.field("name", name)
             $0.field("claim", claim)
             $0.field("since_ns", identifier: UInt64(bitPattern: since.nanoseconds))
+            if let takeover { $0.field("takeover", takeover) }
+        }
+    }
+}
+
+extension Takeover: JSONEncodable {
+    package func write(to writer: inout JSONWriter) {
+        writer.object {
+            $0.field("from", former)
+            $0.field("version", version.rawValue)
+            $0.field("complete", gap == nil)
+            if let gap { $0.field("cause", gap) }
         }
     }
 }

@@ -51,6 +51,10 @@ extension ResumeStep {
         case .changeWriter(.release(let claim)):
             writer.field("step", "release_claim")
             writer.field("claim", claim)
+        case .changeWriter(.lease): preconditionFailure("only nodes change a lease")
+        case .confirmWriter(let generation):
+            writer.field("step", "confirm_writer")
+            writer.field("generation", generation)
         }
     }
 
@@ -70,6 +74,7 @@ extension ResumeStep {
             self = .changeWriter(
                 .claim(nonce: try json.identifier("nonce"), name: try json.string("name"), takeOver: try json.bool("take_over")))
         case "release_claim": self = .changeWriter(.release(claim: try json.unsigned("claim")))
+        case "confirm_writer": self = .confirmWriter(generation: try json.unsigned("generation"))
         default: throw JSON.invalid("step", "unknown step; see docs/formats/wire.md")
         }
     }

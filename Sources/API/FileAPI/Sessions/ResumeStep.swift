@@ -40,6 +40,9 @@ package enum ResumeStep: Hashable, Sendable {
     case release
     /// Claims or releases the volume, and returns the session's status after that. It does not change the session's own claim.
     case changeWriter(WriterChange)
+    /// Returns once the session holds its exclusive writer's lease, so that its client may acknowledge a sync. `generation` counts the
+    /// client's sessions from 1. The session must have every change that the client has synced.
+    case confirmWriter(generation: UInt64)
 
     // The remaining steps are sequenced.
 
@@ -59,7 +62,7 @@ package enum ResumeStep: Hashable, Sendable {
 
     package var needsSequence: Bool {
         switch self {
-        case .begin, .prepareReload, .reopen, .release, .changeWriter: false
+        case .begin, .prepareReload, .reopen, .release, .changeWriter, .confirmWriter: false
         case .settle, .checkpoint, .confirm, .restore, .attempt, .dropUnsynced: true
         }
     }

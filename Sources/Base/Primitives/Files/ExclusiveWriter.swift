@@ -1,12 +1,16 @@
 /// The mount that has claimed a volume. No other client can change the volume's files until it is released or replaced.
 package struct ExclusiveWriter: Hashable, Sendable {
     package static let nameBytes = 512
+    /// The message of the commit that a writer's node makes for a takeover.
+    package static let handoverMessage = "committed for a takeover"
 
     /// The fencing token. Each claim of a volume gets the next number, from 1.
     package let claim: UInt64
     /// What the mount calls itself, such as `HOST:MOUNTPOINT`. It is not verified.
     package let name: String
     package let since: WallTime
+    /// Set if it has replaced another writer, from feature level 20. `WriterTable` encodes it.
+    package var takeover: Takeover?
 
     package init(claim: UInt64, name: String, since: WallTime) { (self.claim, self.name, self.since) = (claim, name, since) }
 }
@@ -23,12 +27,14 @@ extension ExclusiveWriter: XDRCodable {
     }
 }
 
-/// A change of a volume's exclusive writer. Both are idempotent.
+/// A change of a volume's exclusive writer. Each is idempotent.
 package enum WriterChange: Hashable, Sendable {
     /// `nonce` is random, and identifies the repetitions of one request. Without `takeOver`, it fails if the volume has a writer.
     case claim(nonce: UInt64, name: String, takeOver: Bool)
     /// Does nothing if that claim has been released or replaced.
     case release(claim: UInt64)
+    /// Concerns the lease of that claim. Clients cannot request it.
+    case lease(claim: UInt64, LeaseChange)
 }
 
 extension WriterChange: XDRCodable {
@@ -42,6 +48,10 @@ extension WriterChange: XDRCodable {
         case .release(let claim):
             writer.write(UInt32(2))
             writer.write(claim)
+        case .lease(let claim, let change):
+            writer.write(UInt32(3))
+            writer.write(claim)
+            writer.write(change)
         }
     }
 
@@ -51,6 +61,7 @@ extension WriterChange: XDRCodable {
             self = .claim(
                 nonce: try reader.uint64(), name: try reader.string(limit: ExclusiveWriter.nameBytes), takeOver: try reader.bool())
         case 2: self = .release(claim: try reader.uint64())
+        case 3: self = .lease(claim: try reader.uint64(), try reader.value())
         case let tag: throw .badValue(what: "change of the writer", value: UInt64(tag))
         }
     }

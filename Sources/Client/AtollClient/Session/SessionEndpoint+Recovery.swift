@@ -57,6 +57,7 @@ extension SessionEndpoint {
     package func keepAlive() async {
         async let _ = keepCheckpoint()
         async let _ = watchWaitingCalls()
+        async let _ = acquireLease()
         var silentSince: ContinuousClock.Instant?
         var beats = 0
         while !Task.isCancelled {
@@ -182,6 +183,7 @@ extension SessionEndpoint {
             state.noteContact()
         }
         delegate.log("the node at \(node.address) now serves this mount")
+        if options.claim != 0 { Task { await acquireLease() } }
     }
 }
 

@@ -97,6 +97,8 @@ package struct FeatureLevel: Hashable, Comparable, Sendable, CustomStringConvert
     package static let directoryChanges = FeatureLevel(20)
     /// Volume commits that are merged by path, and conflicts that are listed without a losing version.
     package static let pathMerges = FeatureLevel(20)
+    /// Leases of exclusive writers, and takeovers that first have the former writer's node commit.
+    package static let writerLeases = FeatureLevel(20)
 
     /// The level of a node that declares none: that of the first release.
     package static let baseline = FeatureLevel(4)

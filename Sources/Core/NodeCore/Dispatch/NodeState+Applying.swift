@@ -135,6 +135,7 @@ extension NodeState {
         driveRaft(.group(id, .applied(index: applied)))
         wakeAppliedWaits(id)
         fileLeader.entriesApplied(in: id, &node)
+        VolumeCommitter.followWriters(of: id, &volumes, &node)
         answerAppliedWaits()
         if id == .catalog { catalogApplied(whole: isReplaced) } else { ProgressReporter.report(id, &node) }
         if !node.groupHost.applying.contains(id) { saveSnapshotIfDue(id) }

@@ -59,8 +59,7 @@ extension NodeState {
         beginRoundIfDue()
         Expiry.expireVersions(&node)
         fileLeader.takeScheduledSnapshots(&node)
-        SessionResumer.renewHolds(&volumes, &node)
-        SessionResumer.watchSilentClients(&volumes, &node)
+        volumes.tick(&node)
     }
 
     /// Runs every second, and checks every five seconds that this node is still a member.

@@ -60,6 +60,9 @@ enum VolumeWork {
     case commitForSilentClient(SessionID)
     /// Renews or releases the hold of a resumable session.
     case hold(SessionID, GroupID, HoldRequest, HoldAction)
+    /// Renews the lease of an exclusive writer's session, or commits that session for a takeover.
+    case renewLease(SessionID, acquires: Bool)
+    case handOver(SessionID)
 }
 
 enum MaintenanceWork {

@@ -56,6 +56,8 @@ struct RequestScheduler {
         case version(SessionID)
         /// The volume may have a new complete version, or a tag may have moved.
         case progress(GroupID)
+        /// The volume's exclusive writer or its lease may have changed, or a second has passed.
+        case writer(GroupID)
     }
 
     /// The running request. `isTimed` is set if its client requested a breakdown of its time.

@@ -16,9 +16,15 @@ struct VolumeSessions {
     var stores: [WaitToken: StoreInFlight] = [:]
     /// `fileCount` at the last housekeeping; nil before the first, and without a file limit.
     var recentFileCount: UInt64?
+    /// Of the sessions of exclusive writers.
+    var leases = OrderedTable<SessionID, HeldLease>()
+    var takeovers = OrderedTable<GroupID, TakeoverWatch>()
 
     func checkInvariants(_ node: NodeServices) {
         precondition(clients.keys == node.sessions.keys { $0.filesystem.kind == .volume }, "sessions of volumes")
+        for (id, held) in leases {
+            precondition(clients.contains(id) && (held.handover == nil || held.expiry == .zero), "\(id): its lease has not ended")
+        }
         for (id, client) in clients {
             // Changes would wait forever if no request were left to release the version.
             precondition(!client.volume.isChangingVersion || !node.requests.isEmpty, "\(id): its version is held by no request")
@@ -74,6 +80,7 @@ struct VolumeSessions {
     mutating func closeSession(_ id: SessionID, _ node: inout NodeServices) {
         guard let client = clients.remove(id) else { return }
         _ = node.sessions.remove(id)
+        VolumeCommitter.endLease(of: client, &self, &node)
         let volume = client.volume
         VolumeCommitter.discardTrees(of: volume, &node)
         if volume.hasUpload { VolumeCommitter.dropUploads(of: id, client.group, &node) }
@@ -113,12 +120,21 @@ struct VolumeSessions {
 
     func hasPendingCommit(_ id: SessionID) -> Bool { clients.with(id) { $0.volume.pending != nil } == true }
 
+    /// Runs every second.
+    mutating func tick(_ node: inout NodeServices) {
+        SessionResumer.renewHolds(&self, &node)
+        SessionResumer.watchSilentClients(&self, &node)
+        VolumeCommitter.followWriters(&self, &node)
+    }
+
     mutating func perform(_ task: VolumeWork, _ node: inout NodeServices, _ mover: inout ContentMover, _ progress: inout RequestProgress)
         throws(Interrupt)
     {
         switch task {
         case .commit(let id): try VolumeCommitter.performBackgroundCommit(id, &self, &node, &mover, &progress)
-        case .commitForSilentClient(let id): try SessionResumer.commitForSilentClient(id, &self, &node, &mover, &progress)
+        case .commitForSilentClient(let id): try SessionResumer.commitForClient(id, isHandover: false, &self, &node, &mover, &progress)
+        case .renewLease(let id, let acquires): try VolumeCommitter.renewLease(of: id, acquires: acquires, &self, &node, &progress)
+        case .handOver(let id): try VolumeCommitter.handOver(id, &self, &node, &mover, &progress)
         case .hold(_, let group, let request, let action): try node.proposeUnstamped(.hold(request, action), to: group, &progress)
         }
     }
@@ -127,6 +143,8 @@ struct VolumeSessions {
         switch task {
         case .commit(let id): VolumeCommitter.finishBackgroundCommit(id, failure, &self, &node)
         case .commitForSilentClient(let id): SessionResumer.finishSilentCommit(id, failure, progress, &self, &node)
+        case .renewLease(let id, _): VolumeCommitter.finishRenewal(of: id, failed: failure != nil, &self, &node)
+        case .handOver(let id): VolumeCommitter.finishHandover(of: id, failure, progress, &self, &node)
         case .hold(let id, _, _, _): _ = clients.update(id) { $0.resume?.isRenewing = false }
         }
     }

@@ -8,19 +8,42 @@ import Primitives
 /// The claim does not end with the mount's process. The mount's record has its number, so that the recovery of that mount releases it.
 struct ExclusiveClaim: Sendable {
     private static let bound = Duration.seconds(15)
+    /// No further attempt begins after this time, while the former writer's node commits. `MountDaemon` waits for a minute.
+    private static let handoverBound = Duration.seconds(35)
 
     let volume: FilesystemID
     let number: UInt64
 
-    /// Also returns a version that has every commit from before the claim.
-    static func acquire(_ volume: FilesystemID, as name: String, takeOver: Bool, on node: any SessionNode) async throws(FileFailure)
+    /// Also returns a version that has every commit from before the claim. `source` names the volume in a warning.
+    static func acquire(_ volume: FilesystemID, source: String, as name: String, takeOver: Bool, on node: any SessionNode)
+        async throws(FileFailure)
         -> (claim: ExclusiveClaim, version: VersionID)
     {
         // A character that the cut splits grows to three bytes.
         let name = String(decoding: name.utf8.prefix(ExclusiveWriter.nameBytes - 3), as: UTF8.self)
-        let status = try await send(.claim(nonce: .random(in: 0 ... .max), name: name, takeOver: takeOver), about: volume, to: node)
-        guard let writer = status.writer else { throw unexpectedReply }
-        return (ExclusiveClaim(volume: volume, number: writer.claim), status.latest)
+        var former: ExclusiveWriter?
+        if takeOver { former = try await send(.sessionStatus, about: volume, to: node).writer }
+        let claim = FileOperation.resume(.changeWriter(.claim(nonce: .random(in: 0 ... .max), name: name, takeOver: takeOver)))
+        let end = ContinuousClock.now + handoverBound
+        while true {
+            let status: SessionStatus
+            do throws(FileFailure) { status = try await send(claim, about: volume, to: node) } catch {
+                guard error.code == .busy, .now < end, !Task.isCancelled else { throw error }
+                continue
+            }
+            guard let writer = status.writer else { throw unexpectedReply }
+            let unreported = former.map { Takeover(former: $0.name, version: status.latest, gap: "not every node supports a handover") }
+            if let takeover = writer.takeover ?? unreported { report(takeover, source: source) }
+            return (ExclusiveClaim(volume: volume, number: writer.claim), status.latest)
+        }
+    }
+
+    private static func report(_ takeover: Takeover, source: String) {
+        let former = Terminal.escaped(takeover.former)
+        guard let gap = takeover.gap else { return Terminal.error("took over from \(former), with everything that it had synced") }
+        Terminal.error(
+            "warning: took over from \(former), but what it synced after \(takeover.version) may be missing: \(Terminal.escaped(gap)); "
+                + "if its host returns, run `atoll unmount` there, and find those changes with `atoll volume conflicts \(source)`")
     }
 
     /// Tries up to three of the nodes. A claim that has been taken over, or whose volume is destroyed, needs no release.
@@ -29,7 +52,7 @@ struct ExclusiveClaim: Sendable {
         var failure: FileFailure?
         for node in nodes.prefix(3) {
             do throws(FileFailure) {
-                _ = try await Self.send(.release(claim: number), about: volume, to: node)
+                _ = try await Self.send(.resume(.changeWriter(.release(claim: number))), about: volume, to: node)
                 return
             } catch {
                 if let open, error.has(.inTrash(volume)) {
@@ -45,13 +68,13 @@ struct ExclusiveClaim: Sendable {
         if let failure { throw failure }
     }
 
-    private static func send(_ change: WriterChange, about volume: FilesystemID, to node: any SessionNode) async throws(FileFailure)
+    private static func send(_ operation: FileOperation, about volume: FilesystemID, to node: any SessionNode) async throws(FileFailure)
         -> SessionStatus
     {
         let session = try await node.open(volume, options: SessionOptions(idleLimit: .seconds(60)), within: bound)
         let value: FileValue
         do throws(FileFailure) {
-            value = try await node.perform(.resume(.changeWriter(change)), session: session, payload: nil, within: bound).outcome.value
+            value = try await node.perform(operation, session: session, payload: nil, within: bound).outcome.value
         } catch {
             await node.close(session)
             throw error

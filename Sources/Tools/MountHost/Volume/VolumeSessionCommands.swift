@@ -199,6 +199,9 @@ package enum VolumeSessionCommands {
         if let commitError { Terminal.line("Commits fail: \(Terminal.escaped(commitError)). So does fsync, until one succeeds.") }
         outdated?.show()
         if let writer = status.writer { Terminal.line("Its exclusive writer is \(Terminal.escaped(writer.name)).") }
+        if let takeover = status.writer?.takeover, let gap = takeover.gap {
+            Terminal.line(Terminal.escaped("What \(takeover.former) synced after \(takeover.version) may be missing: \(gap)."))
+        }
         if let usage {
             let history = "\(Show.bytes(usage.historyBytes)) in \(RetentionText.versions(usage.versions))"
             Terminal.line("Live data: \(Show.bytes(usage.liveBytes)). History: \(history).")

@@ -15,7 +15,7 @@ struct VolumeMountFlags: ParsableArguments {
     var localLocks = false
     @Flag(help: "For volumes: be the only writer. Other clients can read, and their changes are refused.")
     var exclusive = false
-    @Flag(help: "With --exclusive: replace a dead or unreachable writer. Its uncommitted changes are set aside.")
+    @Flag(help: "With --exclusive: replace the writer. What it has synced is kept if its node is reachable.")
     var takeOver = false
 
     var options: VolumeMountOptions {

@@ -9,6 +9,7 @@ extension SessionEndpoint {
     package func persist() async throws(FileFailure) {
         try await saveChanges()
         if let commitRefusal { throw commitRefusal }
+        try await confirmWriter(until: timeoutPolicy.end)
     }
 
     package var commitRefusal: FileFailure? { state.withLock { $0.volume.commitRefusal } }

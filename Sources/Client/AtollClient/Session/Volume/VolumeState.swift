@@ -43,6 +43,10 @@ struct VolumeState: Sendable {
     var setAside: ConflictSummary?
     /// Why the last background commit was refused, if a retry would be too. Syncs fail with it until a commit succeeds.
     var commitRefusal: FileFailure?
+    /// A node has confirmed the exclusive writer's lease, so the cluster supports leases.
+    var hasHeldLease = false
+    /// Set while the cluster does not: when to ask again.
+    var nextLeaseRequest: ContinuousClock.Instant?
     /// Changes in flight whose callers have given up.
     var abandoned = 0
     /// Those of them that may change names.

@@ -12,8 +12,8 @@ extension VolumeCommitter {
         let claim = session.options.claim
         let refusal = node.groups.with(session.group) { hosted -> NamespaceError? in
             // A replica that is behind has not seen the session's claim yet.
-            guard let last = hosted.machine.files?.namespace.writers.lastClaim, last >= claim else { return nil }
-            return hosted.machine.files?.namespace.writeRefusal(claim: claim, on: version)
+            guard let writers = hosted.machine.files?.namespace.writers, writers.lastClaim >= claim else { return nil }
+            return hosted.machine.files?.namespace.writeRefusal(claim: claim, on: version) ?? writers.revocation(of: claim)
         }
         return refusal ?? nil
     }
@@ -56,7 +56,7 @@ extension VolumeCommitter {
     }
 
     static func changeWriter(
-        _ change: WriterChange, _ session: SessionContext, _ volumes: VolumeSessions, _ node: inout NodeServices,
+        _ change: WriterChange, _ session: SessionContext, _ volumes: inout VolumeSessions, _ node: inout NodeServices,
         _ progress: inout RequestProgress
     ) throws(Interrupt) -> SessionStatus {
         let operation = FileOperation.resume(.changeWriter(change))
@@ -66,10 +66,15 @@ extension VolumeCommitter {
         if case .claim(_, let name, _) = change, name.utf8.count > ExclusiveWriter.nameBytes {
             throw .refusal(.invalid, operation, "a writer's name has at most \(ExclusiveWriter.nameBytes) bytes")
         }
+        if case .lease = change { throw .refusal(.invalid, operation, "only nodes change a lease") }
         guard node.supports(.fencing) else { throw .failure(node.unsupported(.fencing, operation: "mount", object: "exclusively")) }
         // A claim that is proposed during an outage could take effect after its client has given up.
         try NamespaceProposer.followLeader(session.group, &node, &progress)
-        try NamespaceProposer.apply(.changeWriter(change), session, operation, &node, &progress)
+        var proposal = change
+        if case .claim(let nonce, let name, takeOver: true) = change, node.supports(.writerLeases), !progress.hasBegun(Step(.propose, 1)) {
+            proposal = try prepareTakeover(nonce: nonce, name: name, session, operation, &volumes, &node, &progress)
+        }
+        try NamespaceProposer.apply(.changeWriter(proposal), session, operation, &node, &progress)
         if case .claim(let nonce, _, _) = change, try !NamespaceProposer.latest(session, operation, node).writers.isClaimed(by: nonce) {
             throw .refusal(.readOnly, operation, "another mount has taken the volume over meanwhile")
         }

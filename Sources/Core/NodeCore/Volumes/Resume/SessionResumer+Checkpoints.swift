@@ -125,7 +125,12 @@ extension SessionResumer {
         if !volume.origin.ownVersions.isEmpty, !versions.contains(volume.version), keeps(volume.version, in: session.group, node) {
             versions.append(volume.version)
         }
-        let acknowledged = ResumeState.logNumbers(ofCommit: resume.confirmed?.commit ?? 0).upperBound
+        var known = resume.confirmed?.commit ?? 0
+        // A handover cannot wait for a checkpoint. It builds on the node's earlier commit, which the log must therefore not withdraw.
+        if commit?.number == resume.silence.attempt, resume.isCommittingSilently, volumes.leases[id]?.handover != nil {
+            known = max(known, resume.published?.number ?? 0)
+        }
+        let acknowledged = ResumeState.logNumbers(ofCommit: known).upperBound
         return HoldRequest(
             id: resume.id, key: resume.proposedKey, order: resume.order, versions: versions, acknowledged: acknowledged,
             writer: holdWriter(of: session, commit: commit, node))

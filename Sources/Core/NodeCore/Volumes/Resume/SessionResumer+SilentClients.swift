@@ -45,19 +45,20 @@ extension SessionResumer {
         }
     }
 
-    static func commitForSilentClient(
-        _ id: SessionID, _ volumes: inout VolumeSessions, _ node: inout NodeServices, _ mover: inout ContentMover,
+    /// With `isHandover`, the commit is for a takeover, and the client need not be silent.
+    static func commitForClient(
+        _ id: SessionID, isHandover: Bool, _ volumes: inout VolumeSessions, _ node: inout NodeServices, _ mover: inout ContentMover,
         _ progress: inout RequestProgress
     ) throws(Interrupt) {
         guard let group = volumes.clients[id]?.group else { return }
         // Changes wait during the commit, so a client that returns in a cut-off region must not find one.
         if !progress.session.holdsVersion { _ = try node.readIndexWithRetry(group, &progress) }
         guard let session = volumes.clients[id], let resume = session.resume else { return }
-        var options = CommitOptions(message: session.options.silentCommitMessage ?? "")
+        var options = CommitOptions(message: isHandover ? ExclusiveWriter.handoverMessage : session.options.silentCommitMessage ?? "")
         (options.leavesOutOpenFiles, options.setsAside, options.isRecovered) = (true, true, true)
         var context = session.context
         if !progress.session.holdsVersion {
-            guard !node.isDeleted(id), session.needsSilentCommit else { return }
+            guard !node.isDeleted(id), isHandover || session.needsSilentCommit else { return }
             try volumes.takeTurn(.commit(options), context, &node, &progress)
             if session.volume.pending == nil {
                 let number = max(resume.sequence, resume.silence.attempt) + 1

@@ -45,7 +45,8 @@ enum SessionResumer {
         case .prepareReload(let mode, let discard):
             try VolumeCommitter.prepareReload(mode, discard: discard, session, &volumes, &node, &progress)
             return .session(try volumes.status(session, operation, node))
-        case .changeWriter(let change): return .session(try VolumeCommitter.changeWriter(change, session, volumes, &node, &progress))
+        case .changeWriter(let change): return .session(try VolumeCommitter.changeWriter(change, session, &volumes, &node, &progress))
+        case .confirmWriter(let generation): try VolumeCommitter.confirmWriter(generation, session, &volumes, &node, &progress)
         case .reopen(let shown): return try reopen(shown, session, &volumes, &node)
         case .settle(let number): return try settleAttempt(number, session, &volumes, &node, &progress)
         case .checkpoint(let part): return .bytes(try checkpointPage(from: part, session, &volumes, &node, &mover, &progress).xdrBytes)

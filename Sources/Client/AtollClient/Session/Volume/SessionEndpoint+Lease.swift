@@ -1,0 +1,49 @@
+import FileAPI
+import FileService
+import Primitives
+import Synchronization
+
+// An exclusive writer acknowledges a sync only after its node has confirmed the lease. The node has the changes by then, so a takeover
+// either finds them there or reports that it could not. The request never leaves the node while the lease is valid.
+
+extension SessionEndpoint {
+    /// Waits while the node has no lease. Fails with `readOnly` once a takeover has begun.
+    func confirmWriter(until end: ContinuousClock.Instant?) async throws(FileFailure) {
+        guard options.claim != 0, !isReadOnly, state.withLock({ $0.volume.nextLeaseRequest.map { $0 <= .now } ?? true }) else { return }
+        var pause = Duration.milliseconds(20)
+        while true {
+            let link = try await present(until: end, .sessionStatus)
+            // A session that lacks synced changes must not become the holder.
+            if let failure = state.withLock({ $0.volume.loss ?? $0.volume.lostView }) { throw failure }
+            let operation = FileOperation.resume(.confirmWriter(generation: link.generation))
+            let failure: FileFailure
+            do throws(FileFailure) {
+                _ = try await call(operation, nil, link, end)
+                state.withLock { ($0.volume.hasHeldLease, $0.volume.nextLeaseRequest) = (true, nil) }
+                return
+            } catch { failure = error }
+            guard !Task.isCancelled else { throw failure }
+
+            // Below feature level 20 there are no leases, and an older node does not know the request. Levels never fall, so after a
+            // lease this only means that the node's catalog is behind.
+            let isUnsupported = failure.code == .notSupported || failure.code == .invalid
+            if isUnsupported, !state.withLock({ $0.volume.hasHeldLease }) {
+                state.withLock { $0.volume.nextLeaseRequest = ContinuousClock.now + Self.heartbeat }
+                return
+            }
+            if let end, end <= .now, failure.isTransient || isUnsupported { throw Self.late(operation, failure) }
+            var (mayRepeat, isUncertain) = (isUnsupported, false)
+            if !mayRepeat { mayRepeat = await mayGoOn(failure, operation, link, &isUncertain) }
+            guard mayRepeat else {
+                explainRefusal(failure)
+                throw failure
+            }
+            tell(failure)
+            do { try await Task.sleep(for: pause) } catch { throw Self.cancelled(operation) }
+            pause = min(pause * 2, .milliseconds(500))
+        }
+    }
+
+    /// Makes the present session the holder ahead of the next sync, so that a takeover finds it. That sync reports any failure.
+    func acquireLease() async { try? await confirmWriter(until: nil) }
+}
