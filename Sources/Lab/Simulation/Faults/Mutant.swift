@@ -111,6 +111,8 @@ package enum Mutant: String, CaseIterable, Sendable {
     case stallsIgnored = "stalls-ignored"
     /// A deleted replica returns without its term and vote, and campaigns with a log that it has only partly replayed.
     case returningReplicaForgets = "returning-replica-forgets"
+    /// A takeover counts as complete although the former writer's node has not committed.
+    case handoverWithoutCommit = "handover-without-commit"
 
     /// Most alter the stand-in for disks, or were pinned with it.
     package var needsStandIn: Bool { self != .marksLost }
@@ -123,7 +125,7 @@ package enum Mutant: String, CaseIterable, Sendable {
             .rollbackToAnother, .changesDropped, .voteForShorterLog, .rebuildFromOldest, .cloneUnverified:
             .durability
         case .proposalWithoutStamp, .reloadWithoutAsking, .ifUnchangedIgnored, .conflictsForgotten, .tagOnAnother, .readersWithoutFloor,
-            .newReplicaServed, .commitNotSaved:
+            .newReplicaServed, .commitNotSaved, .handoverWithoutCommit:
             .volume
         case .copiesUnverified, .serveDecay, .olderVersionsUnmarked, .marksLost, .plansIgnoreRegions, .strayCopies,
             .remoteReferencesIgnored, .failedListingIgnored, .drainWithoutContent, .copiesNotRead, .lossesUnreported,
@@ -196,6 +198,7 @@ package enum Mutant: String, CaseIterable, Sendable {
         case .changesDropped: .changesDropped
         case .snapshotFollowsLiveTree: .snapshotFollowsLiveTree
         case .trashUnmarked: .trashUnmarked
+        case .handoverWithoutCommit: .handoverWithoutCommit
         case .noRelays: .noRelays
         case .relaysIgnoreRegions: .relaysIgnoreRegions
 
