@@ -54,7 +54,7 @@ import Testing
         .sequenced(.commit(CommitOptions(message: "m")), SequenceMark(number: 1, floor: 1, time: WallTime(nanoseconds: -1))),
         .resume(.begin), .resume(.prepareReload(.minimum(VersionID(7)), discard: true)), .resume(.reopen(InodeID(.max))), .resume(.release),
         .resume(.changeWriter(.claim(nonce: .max, name: "host:/mnt", takeOver: true))), .resume(.changeWriter(.release(claim: 3))),
-        .resolveConflict(index: 8, applies: true),
+        .resume(.confirmWriter(generation: 2)), .resolveConflict(index: 8, applies: true),
         .sequenced(.resume(.settle(commit: 1 << 60)), mark), .sequenced(.resume(.checkpoint(part: .max)), mark),
         .sequenced(.resume(.confirm), mark), .sequenced(.resume(.restore([0, 0xff])), mark),
         .sequenced(.resume(.attempt(commit: 5)), mark), .sequenced(.resume(.dropUnsynced), mark),

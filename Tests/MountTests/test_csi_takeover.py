@@ -23,6 +23,7 @@ def test_the_new_pod_takes_over_and_a_repair_does_not_take_the_volume_back(clust
         with fails(None, "exclusively", "default/job"):
             other.publish(volume.name)
         new = other.publish(volume.name, access=SINGLE_NODE_SINGLE_WRITER)
+        assert files_in(new.path) == {"data": b"old"}
         write_synced(new.path / "data", b"new")
         with pytest.raises(OSError) as refusal:
             write_synced(old.path / "more", b"old")
@@ -34,9 +35,7 @@ def test_the_new_pod_takes_over_and_a_repair_does_not_take_the_volume_back(clust
         write_synced(new.path / "later", b"new")
         assert files_in(new.path) == {"data": b"new", "later": b"new"}
         new.unpublish()
-        [conflict] = conflicts(volume)
-        assert volume.published() == {"data": b"new", "later": b"new"}
-        assert volume.published(conflict["losing_version"]) == {"data": b"old"}
+        assert volume.published() == {"data": b"new", "later": b"new"} and conflicts(volume) == []
 
 
 def test_a_claim_of_a_sub_path_leaves_the_volume_to_others(cluster, nodes, volume):

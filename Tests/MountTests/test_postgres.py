@@ -1,6 +1,7 @@
 """PostgreSQL on an exclusive mount moves between two regions, and each former host returns."""
 
 import contextlib
+import json
 import os
 import shutil
 import signal
@@ -120,5 +121,5 @@ def test_no_return_of_a_former_host_undoes_a_transaction(directory, cluster, vol
         server.run("pg_amcheck", "--install-missing", "--heapallindexed")
     finally:
         server.kill()
-    reasons = [conflict.reason for conflict in volume.handle.conflicts()]
-    assert reasons and all(reason.startswith("set aside") for reason in reasons)
+    assert json.loads(cluster.cli("volume", "status", point, "--json").stdout)["session"]["writer"]["takeover"]["complete"]
+    assert all(conflict.reason.startswith("set aside") for conflict in volume.handle.conflicts())

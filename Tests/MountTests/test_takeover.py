@@ -6,6 +6,7 @@ import json
 import os
 import signal
 import sqlite3
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
@@ -217,6 +218,33 @@ def test_a_crashed_exclusive_mount_is_recovered_in_place(cluster, volume, faults
     volume.put({"new": b"new"})
 
 
+def take_over(volume, point):
+    """Returns what the command has printed, and its report in JSON."""
+    point.mkdir()
+    volume.points.append(point)
+    result = volume.cluster.cli("mount", f"volume/{volume.name}", point, "--region", HOME, *EXCLUSIVE, "--take-over")
+    return result.stderr, json.loads(volume.cluster.cli("volume", "status", point, "--json").stdout)["session"]["writer"]["takeover"]
+
+
+@pytest.mark.parametrize(("former", "mode"), [("dead", "delete"), ("running", "wal")])
+def test_a_standby_has_every_row_that_sqlite_acknowledged(cluster, volume, tmp_path, former, mode):
+    point, process = volume.mount_in_foreground(*EXCLUSIVE, "--client-name", "db-1")
+    database = sqlite3.connect(point / "db", isolation_level=None)
+    database.executescript(f"pragma journal_mode={mode}; pragma synchronous=extra; create table t(id)")
+    for row in range(20):
+        database.execute("insert into t values(?)", (row,))
+    if former == "dead":
+        process.kill()
+        process.wait()
+    said, report = take_over(volume, tmp_path / "standby")
+    assert "took over from db-1" in said and "warning" not in said
+    assert report["from"] == "db-1" and report["complete"]
+    with contextlib.closing(database), pytest.raises(sqlite3.OperationalError):
+        database.execute("insert into t values(20)")
+    with contextlib.closing(sqlite3.connect(tmp_path / "standby/db")) as standby:
+        assert standby.execute("select count(*) from t").fetchone() == (20,)
+
+
 def test_a_writer_that_was_taken_over_while_it_hung_is_fenced(cluster, volume):
     point, process = with_old_change(volume, *EXCLUSIVE)
     process.send_signal(signal.SIGSTOP)
@@ -226,23 +254,27 @@ def test_a_writer_that_was_taken_over_while_it_hung_is_fenced(cluster, volume):
         process.send_signal(signal.SIGCONT)
     cluster.cli("volume", "ls", volume.name, "--region", LOCAL)
     assert_read_only(point)
-    assert_refused(cluster.cli("unmount", point, check=False), "set aside")
-    assert volume.published() == NEWER
-    assert_set_aside(volume, OLD)
+    cluster.cli("unmount", point)
+    assert volume.published() == OLD | {"app/data": b"newer"} and conflicts(volume) == []
     cluster.cli("unmount", volume.mount(*EXCLUSIVE, point=point))
 
 
 @pytest.mark.long
-def test_a_writer_that_was_taken_over_while_it_was_cut_off_is_fenced(cluster, volume, faults):
+def test_a_writer_that_was_taken_over_while_it_was_cut_off_is_fenced(cluster, volume, faults, tmp_path):
     volume.put(COMMITTED)
     point = volume.mount("--exclusive", *EVERY_SECOND)
     assert files_in(point) == COMMITTED
+    write_synced(point / "app/log", b"first")
     faults.isolate(LOCAL)
-    write_as_successor(volume)
-    with open(point / "app/log", "wb", 0) as log:
+    with open(point / "app/log", "wb", 0) as log, ThreadPoolExecutor() as pool:
         log.write(b"old")
-        os.fsync(log)
+        said, report = take_over(volume, tmp_path / "standby")
+        assert "may be missing" in said and not report["complete"] and "unreachable" in report["cause"]
+        (tmp_path / "standby/app/data").write_bytes(b"newer")
+        cluster.cli("unmount", tmp_path / "standby")
+        waiting = pool.submit(os.fsync, log)
         faults.clear()
+        assert waiting.exception(timeout=120).errno == errno.EROFS
         wait_for(lambda: conflicts(volume), timeout=120)
         with pytest.raises(OSError) as raised:
             log.write(b"later")

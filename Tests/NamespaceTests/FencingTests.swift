@@ -178,6 +178,24 @@ import Testing
         #expect(listing(volume.tree) == listing(former.staged.tree))
     }
 
+    @Test(arguments: [true, false]) mutating func aTakeoverHasAGapUnlessTheLastHolderHasCommitted(byLastHolder: Bool) throws {
+        func lease(_ change: LeaseChange) -> NamespaceOperation { .changeWriter(.lease(claim: 1, change)) }
+        let holders = (UInt64(1)...2).map { WriterLease.Holder(generation: $0, node: NodeID($0), session: 7) }
+        let succeed = lease(.succeed(nonce: 2, name: "successor", Takeover(former: "former", version: volume.version, gap: "silent")))
+        _ = try apply(.changeWriter(.claim(nonce: 1, name: "former", takeOver: false)))
+        for holder in holders + holders.reversed() { _ = try apply(lease(.acquire(holder))) }
+        #expect(volume.writers.isLeased(to: holders[1], claim: 1))
+        for early in [succeed, .changeWriter(.claim(nonce: 2, name: "successor", takeOver: true))] { #expect(refusal(of: early) != nil) }
+        for change in [LeaseChange.revoke, .report(holders[byLastHolder ? 1 : 0], .committed)] { _ = try apply(lease(change)) }
+        #expect(!volume.writers.isLeased(to: holders[1], claim: 1) && volume.writers.refusal(of: 1) == nil)
+        #expect(try WriterTable(xdr: volume.writers.xdrBytes) == volume.writers)
+
+        for operation in [succeed, succeed, lease(.revoke)] { _ = try apply(operation) }
+        #expect(volume.writers.current?.claim == 2 && volume.writers.lease == WriterLease())
+        #expect(volume.writers.current?.takeover?.gap == (byLastHolder ? nil : "silent"))
+        #expect(try WriterTable(xdr: volume.writers.xdrBytes) == volume.writers)
+    }
+
     /// These bytes are in logs and snapshots. Without flags, they are those of every earlier release.
     @Test func theWireFormIsFixed() throws {
         let rest = "0000000000000005" + "00000000" + "00000000"
@@ -189,5 +207,6 @@ import Testing
         let claim = NamespaceOperation.changeWriter(.claim(nonce: 9, name: "a", takeOver: true))
         #expect(Hex.encode(claim.xdrBytes) == "00000020" + "00000001" + "0000000000000009" + "00000001" + "61000000" + "00000001")
         #expect(Hex.encode(NamespaceOperation.changeWriter(.release(claim: 2)).xdrBytes) == "00000020" + "00000002" + "0000000000000002")
+        #expect(Hex.encode(WriterChange.lease(claim: 2, .revoke).xdrBytes) == "00000003" + "0000000000000002" + "00000002")
     }
 }

@@ -205,6 +205,7 @@ def tour_volume(api):
     api.perform(mount, "sequenced", sequence="1", floor="1", time_ns="1", operation={"op": "resume", "step": "checkpoint", "part": 0})
     api.perform(mount, "mount", step="in_view", view=view, operation={"op": "stat", "path": "/"})
     [conflict] = api.perform(loser, "commit", set_aside=True).json()["conflicts"]
+    claim = api.perform(mount, "resume", step="claim", nonce="2", name="other:/mnt", take_over=True).json()["writer"]["claim"]
     api.perform(mount, "resume", step="release_claim", claim=claim)
     api.perform(session, "apply_conflict", index=conflict["index"])
     api.perform(session, "rollback", to=after)

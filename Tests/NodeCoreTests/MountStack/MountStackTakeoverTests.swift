@@ -21,6 +21,39 @@ import Testing
         #expect(try await TakeoverRun.violations(seed: 1, mutant: mutant) != [])
     }
 
+    enum Former: CaseIterable { case dead, running, failedOver, committedFor }
+
+    @Test(arguments: Former.allCases) func aTakeoverKeepsWhatWasSynced(former: Former) async throws {
+        let (cluster, journal) = (try InProcessCluster(seed: 1), try TestJournal())
+        defer { cluster.stop() }
+        let standby = try await cluster.endpoint(on: cluster.farNode)
+        func claim(_ nonce: UInt64) async throws -> SessionStatus {
+            let change = FileOperation.resume(.changeWriter(.claim(nonce: nonce, name: "host", takeOver: true)))
+            guard case .session(let status) = try await standby.perform(change, within: .seconds(600)) else {
+                throw InProcessCluster.unreachable
+            }
+            return status
+        }
+        _ = try await claim(1)
+        let mount = TestMount(try await cluster.endpoint(journal: try journal.open(), claim: 1, commitsWhenSilent: true))
+        let (log, rows) = (try await mount.create("log"), ClusterDriver.bytes(9_000, seed: 1))
+        try await mount.put([1], as: "closed")
+        try await mount.sync(log)
+        if former == .committedFor { cluster.paused { $0.run(for: .seconds(55)) } }
+        if former == .failedOver { cluster.injectOnce(.deathAfterExecution) { $0 == .resume(.confirmWriter(generation: 1)) } }
+        try await mount.write(rows, at: 0, to: log)
+        try await mount.sync(log)
+        if former == .dead { await mount.endpoint.end(closes: false) }
+
+        let status = try await claim(2)
+        let state = cluster.state(atLeast: status.latest)
+        #expect(status.writer?.takeover != nil && status.writer?.takeover?.gap == nil && state.conflictLog.records.isEmpty)
+        #expect(["closed", "log"].map { cluster.content(of: $0, in: state.tree) } == [[1], rows])
+        guard former != .dead else { return }
+        let refusal = await #expect(throws: FileFailure.self) { try await mount.sync(log) }
+        #expect(refusal?.code == .readOnly)
+    }
+
     /// Below feature level 16 the volume cannot set them aside.
     @Test func anOlderClusterRefusesRecoveredChangesThatWouldOverwriteAFile() async throws {
         let (cluster, journal) = (try InProcessCluster(seed: 1, older: [1]), try TestJournal())
@@ -76,6 +109,8 @@ private struct TakeoverRun {
             await first.endpoint.end(closes: false)
         }
 
+        // Its node would otherwise commit the synced changes for the takeover.
+        if course.isExclusive, course.hasSuccessor { cluster.killRegion() }
         var successor: UInt64 = 0
         if course.hasSuccessor {
             if course != .replaced { successor = try await self.claim(takeOver: true) }

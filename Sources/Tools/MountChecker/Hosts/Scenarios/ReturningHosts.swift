@@ -1,7 +1,7 @@
 import Foundation
 
 /// A service's host dies or hangs with synced changes, another host replaces it, and the first returns. The old changes must never
-/// replace or join newer ones, and must stay readable.
+/// replace or join newer ones, and must stay readable. An exclusive successor starts with them if their node still has them.
 ///
 /// Like `MountEndings`, it restarts nodes itself and ignores `--faults`.
 final class ReturningHosts {
@@ -10,8 +10,9 @@ final class ReturningHosts {
         case bypassed = "the host died, and its successor wrote in another directory"
         case anticipated = "the host died, and was recovered before its successor had written"
         case tidied = "the host changed the mode of a file that another host had replaced"
-        case takenOver = "an exclusive writer died, and was taken over"
+        /// Its node restarts, and so cannot commit for it.
         case fenced = "an exclusive writer hung, and was taken over"
+        case takenOver = "an exclusive writer died, and was taken over"
 
         var isExclusive: Bool { self == .takenOver || self == .fenced }
     }
@@ -59,8 +60,9 @@ final class ReturningHosts {
 
         let node = first.servingNode
         if course == .fenced { first.process.send(SIGSTOP) } else { first.kill() }
-        if random.oneIn(2) { try run.restart(node) }
+        if course == .fenced || course != .takenOver && random.oneIn(2) { try run.restart(node) }
         let second = try run.mount(volume.source, as: "second", in: .home, options + (course.isExclusive ? ["--take-over"] : []))
+        if course == .takenOver { try run.step("in the successor") { try expect(old, in: second.path) } }
         let name = course == .bypassed ? "other/file" : "service/data"
         if course == .anticipated { try run.cluster.require(["unmount", first.path]) }
         current[name] = try write(name, in: second)
@@ -70,9 +72,10 @@ final class ReturningHosts {
             try volume.inspect { try expect(current, in: $0) }
             return try expectSetAside(old)
         }
-        if course == .bypassed { current["service/log"] = old["service/log"] }
+        let isKept = course == .bypassed || course == .takenOver
+        if isKept { current["service/log"] = old["service/log"] }
 
-        var expectedStatus: Int32 = course == .bypassed ? 0 : 1
+        var expectedStatus: Int32 = isKept ? 0 : 1
         if course == .fenced {
             first.process.send(SIGCONT)
         } else if random.oneIn(2) {
@@ -84,7 +87,7 @@ final class ReturningHosts {
         guard outcome.status == expectedStatus else { throw MountViolation("expected exit code \(expectedStatus), but \(outcome)") }
         _ = try first.waitForExit()
         try volume.inspect { try expect(current, in: $0) }
-        try expectSetAside(course == .bypassed ? nil : old)
+        try expectSetAside(isKept ? nil : old)
     }
 
     private func tidy(_ first: HostMount, _ current: inout Files) throws {
