@@ -72,6 +72,32 @@ import Testing
         #expect(status.version == VersionID(2))
     }
 
+    /// The volume is idle throughout, so its group is quiesced when the cut begins. Its leader is in the region of node 0.
+    @Test(arguments: [0, 2]) func sessionsMayBeStaleOnlyWhileTheirRegionIsCutOff(far: Int) throws {
+        let (cluster, id) = try cluster(.majority)
+        func mayBeStale(_ session: SessionID, on node: Int) throws -> Bool? {
+            guard case .session(let status) = try cluster.perform(.sessionStatus, session, on: node).outcome.value else { return nil }
+            return status.mayBeStale
+        }
+        let (early, other) = (try cluster.open(id, on: far), try cluster.open(id, on: 1))
+        let pinned = try cluster.open(id, on: far, options: SessionOptions(readOnly: true, version: VersionID(0)))
+        let isMarked = cluster.run(for: .seconds(20)) { cluster.hosts[far].state.mayBeStale(session: early) }
+        #expect(!isMarked)
+
+        cluster.cut = { ($0 == far) != ($1 == far) }
+        cluster.run(for: .seconds(30))
+        let late = try cluster.open(id, on: far)
+        #expect(try mayBeStale(early, on: far) == true)
+        #expect(try mayBeStale(late, on: far) == true)
+        #expect(try mayBeStale(pinned, on: far) == false)
+        #expect(try mayBeStale(other, on: 1) == false)
+
+        cluster.cut = { _, _ in false }
+        cluster.run(for: .seconds(30))
+        #expect(try mayBeStale(early, on: far) == false)
+        #expect(try mayBeStale(late, on: far) == false)
+    }
+
     /// Regions that are there lag by nothing; one that is cut off lags by what it misses.
     @Test func lagIsToldInSecondsCommitsAndBytes() throws {
         let (cluster, id) = try cluster(.majority)

@@ -78,6 +78,9 @@ extension NodeState {
         return replicas
     }
 
+    /// `SessionStatus.mayBeStale`; false for an unknown session, and for one of a network file system.
+    package func mayBeStale(session: SessionID) -> Bool { volumes.mayBeStale(session, node) }
+
     /// The file system of an open session.
     package func catalogRecord(ofSession session: SessionID) -> FilesystemRecord? {
         guard let id = node.sessions[session]?.filesystem else { return nil }

@@ -132,6 +132,18 @@ enum ReplicaFreshness {
         }
     }
 
+    /// Whether the group can commit without this replica hearing of it. A quiesced member keeps its leader through a partition, so
+    /// gossip decides for it. A mere suspicion is not enough there: a healthy node can be suspected for a moment.
+    static func mayMissCommits(of group: GroupID, _ node: NodeServices) -> Bool {
+        guard node.raft.leader(of: group) != nil else { return isCutOff(from: group, node) }
+        guard node.raft.isQuiesced(group), let voters = node.withRecord(of: group, { $0.plan.voters }) else { return false }
+        let reachable = voters.count { voter in
+            let status = node.swim.member(voter.node)?.status
+            return voter.node == node.settings.id || status == .alive || status == .suspect
+        }
+        return reachable <= voters.count / 2
+    }
+
     /// Whether no leader is known, and too few voters are alive to elect one. Waiting is then pointless.
     private static func isCutOff(from group: GroupID, _ node: NodeServices) -> Bool {
         guard let status = node.raft.status(group), status.leader == nil, let voters = node.catalog.filesystem(of: group)?.plan.voters

@@ -25,6 +25,8 @@ struct SessionContext {
     let filesystem: FilesystemID
     let group: GroupID
     let options: SessionOptions
+    /// Set only in the context with which the session is opened.
+    var openedAt = Instant.zero
     /// Of one operation: by whose rights it is carried out, in place of the session's.
     var asker: Credentials?
     /// Of one sequenced change.

@@ -37,7 +37,7 @@ extension NodeServices {
         // The journal moves into the volume session.
         if options.journal != nil { options.journal = [] }
         let id = identifiers.nextSession(owner: options.owner)
-        return (SessionContext(id: id, filesystem: filesystem, group: record.group, options: options), record)
+        return (SessionContext(id: id, filesystem: filesystem, group: record.group, options: options, openedAt: now), record)
     }
 
     mutating func addSession(_ new: SessionContext) {

@@ -185,7 +185,7 @@ extension VolumeSessions {
         status.writer = node.groups.with(session.group) { $0.machine.files?.namespace.writers.current } ?? nil
         // A client must not acknowledge changes that will be refused.
         if VolumeCommitter.writeRefusal(session, on: volume.version, node) != nil { status.hasRoom = false }
-        status.mayBeStale = !client.isConfirmed && session.options.version == nil && volume.reloads == 0
+        status.mayBeStale = client.mayBeStale(node)
         status.wantsCheckpoint = SessionResumer.wantsCheckpoint(session, self, node)
         status.acceptsLargeFills = volume.numbers != nil && node.supports(.largeFills)
         status.acceptsMountSteps = volume.numbers != nil && node.supports(.mountSteps)

@@ -118,6 +118,8 @@ struct VolumeSessions {
     /// The placements that later commits may wait for.
     var placements: Set<UInt64> { Set(clients.flatMap { $0.value.volume.placements }) }
 
+    func mayBeStale(_ id: SessionID, _ node: NodeServices) -> Bool { clients.with(id) { $0.mayBeStale(node) } == true }
+
     func hasPendingCommit(_ id: SessionID) -> Bool { clients.with(id) { $0.volume.pending != nil } == true }
 
     /// Runs every second.

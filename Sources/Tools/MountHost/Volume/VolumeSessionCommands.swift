@@ -194,6 +194,7 @@ package enum VolumeSessionCommands {
             reads = "\(origin.version) and its own commits up to \(status.version)"
         }
         Terminal.line("This session reads \(reads); the newest known here is \(status.latest).")
+        if status.mayBeStale { Terminal.line("It may be out of date: the volume's leader is or was unreachable. See `atoll status`.") }
         Terminal.line(
             status.staged == 0 ? "Nothing is staged." : "\(status.staged) \(status.staged == 1 ? "change is" : "changes are") staged.")
         if let commitError { Terminal.line("Commits fail: \(Terminal.escaped(commitError)). So does fsync, until one succeeds.") }
