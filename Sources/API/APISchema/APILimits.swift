@@ -42,6 +42,8 @@ package enum APIHeader {
     /// Request: a value that all attempts of one change share. Reply: `true` if an earlier attempt had made the change.
     package static let idempotencyKey = "idempotency-key"
     package static let replayed = "atoll-replayed"
+    /// Reply, also of the S3 API: `true` if it comes from a replica that may lack commits, because the leader is unreachable.
+    package static let mayBeStale = "atoll-may-be-stale"
     /// Reply of a `read` and of file routes: `OperationCost.header`.
     package static let cost = "atoll-cost"
     /// Reply of a `read` in a session that wants to be told: `FileOutcome.waitsHeader`.

@@ -53,11 +53,17 @@ struct APIResponder: Sendable {
     /// for the beginning of the connection's next answer.
     func respond(to request: Request) async throws -> Response {
         let audit = RequestAudit(request, service: service)
+        let staleReads = StaleReads()
         var response: Response
-        do { response = try await RequestAudit.$current.withValue(audit) { try await answer(to: request) } } catch {
+        do {
+            response = try await StaleReads.$current.withValue(staleReads) {
+                try await RequestAudit.$current.withValue(audit) { try await answer(to: request) }
+            }
+        } catch {
             await audit.finish(status: nil, error: "the connection broke")
             throw error
         }
+        if staleReads.hasOccurred { response.headers[.atollMayBeStale] = "true" }
         await audit.finish(status: response.status.code, error: response.headers[.atollError])
         metrics.count(response, to: request)
         if request.headers.contains(.cookie), !response.headers.contains(.contentSecurityPolicy) { BrowserPolicy.protectData(&response) }

@@ -9,7 +9,7 @@ internal import Primitives
 extension NodeService {
     /// The catalog with every change that any node has acknowledged. Without a majority, this node's copy after two seconds.
     package func freshCatalog() async -> CatalogState {
-        _ = await catchUpWithCatalog(within: .seconds(2))
+        if await catchUpWithCatalog(within: .seconds(2)) != nil { StaleReads.note() }
         return await catalog()
     }
 

@@ -32,6 +32,15 @@ struct OpenAPIDocument {
                             $0.field("scheme", "bearer")
                         }
                     }
+                    writer.key("headers")
+                    writer.object { writer in
+                        writer.key("MayBeStale")
+                        writer.object { writer in
+                            writer.field("description", Self.aboutStaleness)
+                            writer.key("schema")
+                            writer.object { $0.field("type", "boolean") }
+                        }
+                    }
                     writer.field("schemas", OpenAPISchemas.json)
                 }
             }
@@ -43,6 +52,11 @@ struct OpenAPIDocument {
         suffix _b64 and the value is base64. Session ids, handles and cookies are decimal numbers in strings; all other integers are \
         exact to 64 bits. Every error is {"error": {code, operation, object, cause, hint}}. The header atoll-timeout-ms bounds how long \
         a request may take.
+        """
+
+    private static let aboutStaleness = """
+        Present, as true, if the node could not reach the leader and answered from its own replica. The result may be out of date, and \
+        something that it reports as missing may exist.
         """
 
     private static func write(_ path: String, _ routes: [APIRoute], to writer: inout JSONWriter) {
@@ -83,20 +97,32 @@ struct OpenAPIDocument {
             writer.key(String(route.status))
             writer.object { writer in
                 writer.field("description", "done")
+                headers(of: route, to: &writer)
                 if route.gives != .none { content(route.gives, schema: route.givesSchema, to: &writer) }
             }
             for (status, gives) in route.otherStatuses {
                 writer.key(String(status.code))
                 writer.object { writer in
                     writer.field("description", status.reasonPhrase)
+                    headers(of: route, to: &writer)
                     if gives != .none { content(gives, schema: route.givesSchema, to: &writer) }
                 }
             }
             writer.key("default")
             writer.object { writer in
                 writer.field("description", "an error")
+                headers(of: route, to: &writer)
                 content(.json, schema: "Error", to: &writer)
             }
+        }
+    }
+
+    private static func headers(of route: APIRoute, to writer: inout JSONWriter) {
+        guard route.path.hasPrefix("/v1/") else { return }
+        writer.key("headers")
+        writer.object { writer in
+            writer.key(APIHeader.mayBeStale)
+            writer.object { $0.field("$ref", "#/components/headers/MayBeStale") }
         }
     }
 

@@ -17,6 +17,7 @@ extension HTTPField.Name {
     static let atollError = Self("atoll-error")!
     static let atollReplayed = Self(APIHeader.replayed)!
     static let idempotencyKey = Self(APIHeader.idempotencyKey)!
+    static let atollMayBeStale = Self(APIHeader.mayBeStale)!
     static let atollCost = Self(APIHeader.cost)!
     static let atollWaits = Self(APIHeader.waits)!
     static let atollEndOfFile = Self(APIHeader.endOfFile)!

@@ -42,20 +42,23 @@ struct S3Responder: Sendable {
         let pauses = http.method == .get || http.method == .head ? nil : PauseGuard(limit: Tree.timeout)
         var reply: Reply
         var audit: S3Audit?
+        let staleReads = StaleReads()
         do {
             try load.begin()
             var request = try S3Request(http, hosts: hosts)
             request.address = channel.remoteAddress?.ipAddress
             audit = S3Audit(service: service, request: request)
             try pauses?.admit(http.method.rawValue)
-            let handler = try await admit(request)
+            let handler = try await StaleReads.$current.withValue(staleReads) { [request] in try await admit(request) }
             if let refusal = S3Forwarder.refusal(of: request, id: id) {
                 reply = refusal
             } else {
                 if awaitsContinue { try await output.writeInformationalHead(HTTPResponse(status: .continue)) }
                 awaitsContinue = false
-                reply = try await Self.$pauses.withValue(pauses) {
-                    pauses == nil ? try await handler() : try await ClientDeparture.cancelling(on: channel, handler)
+                reply = try await StaleReads.$current.withValue(staleReads) {
+                    try await Self.$pauses.withValue(pauses) {
+                        pauses == nil ? try await handler() : try await ClientDeparture.cancelling(on: channel, handler)
+                    }
                 }
             }
         } catch {
@@ -67,6 +70,7 @@ struct S3Responder: Sendable {
         defer { load.end(status: reply.status) }
         // The client will not send the body that the parser is waiting for.
         if awaitsContinue { reply["Connection"] = "close" }
+        if staleReads.hasOccurred { reply[APIHeader.mayBeStale] = "true" }
         if reply["x-amz-request-id"] == nil { reply["x-amz-request-id"] = id }
         (reply["Date"], reply["Server"]) = (WallTime.now().httpDate, "Atoll")
         cors.share(&reply, with: http)

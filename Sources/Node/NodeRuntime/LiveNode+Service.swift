@@ -32,8 +32,13 @@ extension LiveNode: NodeService {
     package func openSession(_ filesystem: FilesystemID, options: SessionOptions, within: Duration?) async throws(FileFailure) -> SessionID
     {
         let end = deadline(within)
+        let staleOpens = loop.staleOpens.load(ordering: .sequentiallyConsistent)
         switch await ask({ .openSession($0, filesystem, options, deadline: end) }) {
-        case .session(let id): return id
+        case .session(let id):
+            guard loop.staleOpens.load(ordering: .sequentiallyConsistent) != staleOpens else { return id }
+            let mayBeStale = await loop.read { $0.mayBeStale(session: id) }
+            if mayBeStale { StaleReads.note() }
+            return id
         case .failed(let failure): throw failure
         case .outcome, .catalog: preconditionFailure("a session was opened with another reply")
         }

@@ -3,6 +3,7 @@ import Glibc
 import NIOCore
 import NodeCore
 import Primitives
+import Synchronization
 
 /// The one owner of a node's state. Events are handed to it from any thread and handled one after
 /// the other on one event loop; their effects are interpreted there, in order.
@@ -17,6 +18,8 @@ final class NodeLoop: @unchecked Sendable {
     private var interpret: ((Effect) -> Void)?
     private var names: LogNames?
     private var isStopped = false
+    /// Counts the sessions that began on data that may be stale. While it does not change, no caller needs to query its session.
+    let staleOpens = Atomic<UInt64>(0)
 
     init(state: NodeState, loop: any EventLoop, clock: NodeClock) {
         self.state = state
@@ -91,6 +94,9 @@ final class NodeLoop: @unchecked Sendable {
             case .compute(let job): jobs.run(job, after: loop) { self.post($0) }
             case .publish(let notice):
                 names?.learnSubject(of: notice, from: state)
+                interpret?(effect)
+            case .reply(_, .session(let id)):
+                if state.mayBeStale(session: id) { staleOpens.wrappingAdd(1, ordering: .sequentiallyConsistent) }
                 interpret?(effect)
             default: interpret?(effect)
             }
