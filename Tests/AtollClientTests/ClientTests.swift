@@ -1,6 +1,7 @@
 import FileAPI
 import Foundation
 import NIOCore
+import Synchronization
 import Testing
 
 @testable import AtollClient
@@ -24,6 +25,23 @@ import Testing
             #expect(await code { try await Client.connect(endpoints: cluster.addresses, token: "two\nlines") } == .invalid)
             #expect(await code { try await cluster.open(Client.Options(timeout: .zero)) } == .invalid)
             #expect(await code { try await Client.connect(variables: [:], options: Client.Options()) } == .invalid)
+        }
+    }
+
+    @Test(arguments: [false, true])
+    func staleDataIsReported(isCutOff: Bool) async throws {
+        final class Warnings: Sendable { let all = Mutex<[String]>([]) }
+        try await FakeCluster.run { cluster in
+            cluster.state.withLock { $0.volume.isCutOff = isCutOff }
+            let warnings = Warnings()
+            var options = Client.Options()
+            options.onStaleData = { warning in warnings.all.withLock { $0.append(warning) } }
+            let volume = try await cluster.open(options)
+            let mayBeStale = try await volume.mayBeStale()
+            let count = warnings.all.withLock { $0.count }
+            #expect(mayBeStale == isCutOff)
+            #expect(count == (isCutOff ? 1 : 0))
+            await volume.close()
         }
     }
 

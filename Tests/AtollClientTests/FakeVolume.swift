@@ -24,6 +24,8 @@ struct FakeVolume {
     var losesWrites = false
     /// Reads return no bytes from this offset on, as if another client had truncated the file.
     var readableBytes = Int.max
+    /// The nodes report that they cannot reach the leader.
+    var isCutOff = false
 
     /// The paths of the latest version, without the root.
     var committed: [String] { versions.last!.files.keys.filter { !$0.isRoot }.sorted().map(\.description) }
@@ -130,11 +132,12 @@ struct FakeVolume {
     }
 
     private func status(_ session: Session) -> FileValue {
-        .session(
-            SessionStatus(
-                session: SessionID(1), filesystem: Self.id, version: VersionID(UInt64(session.version)),
-                latest: VersionID(UInt64(versions.count - 1)), staged: session.staged, openFiles: UInt32(session.handles.count),
-                readOnly: false))
+        var status = SessionStatus(
+            session: SessionID(1), filesystem: Self.id, version: VersionID(UInt64(session.version)),
+            latest: VersionID(UInt64(versions.count - 1)), staged: session.staged, openFiles: UInt32(session.handles.count),
+            readOnly: false)
+        status.mayBeStale = isCutOff
+        return .session(status)
     }
 
     static func failure(_ code: FileFailure.Code) -> FileFailure { FileFailure(code, operation: "test", object: "fake", cause: code.word) }

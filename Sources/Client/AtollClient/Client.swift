@@ -21,6 +21,9 @@ public struct Client: Sendable {
         /// A PEM file of certificate authorities that `https://` endpoints may use, in addition to the system's. With nil, the file that
         /// `ATOLL_CA_FILE` names.
         public var caFile: String?
+        /// Receives a warning when `openVolume` returns a version that may be out of date (`Volume.mayBeStale`). By default it writes
+        /// the warning to standard error.
+        public var onStaleData: @Sendable (_ warning: String) -> Void
 
         /// Creates options, by default with a timeout of 30 seconds and a spool of 64 GiB.
         public init(environment: String? = nil, timeout: Duration = .seconds(30), spoolSize: UInt64 = 64 << 30, caFile: String? = nil) {
@@ -28,6 +31,7 @@ public struct Client: Sendable {
             self.timeout = timeout
             self.spoolSize = spoolSize
             self.caFile = caFile
+            onStaleData = { warning in _ = try? FileHandle.standardError.write(contentsOf: Data("atoll: warning: \(warning)\n".utf8)) }
         }
     }
 
@@ -102,6 +106,8 @@ public struct Client: Sendable {
     public func deleteVolume(_ name: String) async throws(AtollError) { try await delete(.volume, name) }
 
     /// Opens a new session on the latest version of a volume. Close it when done.
+    ///
+    /// In a region that is cut off, it opens the last version that the region has, and calls `Options.onStaleData`.
     public func openVolume(_ name: String, readOnly: Bool = false) async throws(AtollError) -> Volume {
         Volume(try await open(.volume, name, readOnly))
     }

@@ -46,6 +46,10 @@ final class PathSession: Sendable {
             nodes, report.id, options, link: link, status: status, timeoutPolicy: .fail(settings.timeout),
             spool: isVolume && !status.readOnly ? spool(limit: settings.spoolSize) : nil, delegate: ClientDelegate())
         if isVolume { await endpoint.maintainCheckpoint() }
+        if status.mayBeStale {
+            let cause = "the leader of volume '\(report.label)' is unreachable"
+            settings.onStaleData("\(cause), so \(status.version) may not be the newest version; see `atoll status`")
+        }
         return PathSession(FileSystemInfo(report), endpoint, timeout: settings.timeout)
     }
 
@@ -295,6 +299,13 @@ final class PathSession: Sendable {
         if discard { leftovers.withLock { $0 = [] } }
 
         return status.version
+    }
+
+    func mayBeStale() async throws -> Bool {
+        guard case .session(let status) = try await endpoint.perform(.sessionStatus, within: timeout) else {
+            throw FileFailure.unexpectedReply
+        }
+        return status.mayBeStale
     }
 
     /// Throws if staged changes were lost in a failover. Only a reload that discards clears the loss.

@@ -17,9 +17,11 @@ public final class Volume: RemoteFileSystem, @unchecked Sendable {
 
     /// A path that two sessions changed concurrently. `atoll volume conflicts` lists and resolves conflicts.
     public struct Conflict: Hashable, Sendable {
+        /// Its number in `atoll volume conflicts`, or nil if only the receipt has it.
+        public let index: UInt64?
         /// The absolute path.
         public let path: String
-        /// How the changes collided, for people.
+        /// How the changes collided, for people. New reasons may appear.
         public let reason: String
         /// The version that holds the overwritten content, or nil if no content was lost.
         public let losingVersion: UInt64?
@@ -38,10 +40,18 @@ public final class Volume: RemoteFileSystem, @unchecked Sendable {
             let receipt = try await session.commit(CommitOptions(ifUnchanged: ifUnchanged, message: message))
             let conflicts = receipt.conflicts.map { conflict in
                 let version = conflict.losingVersion.rawValue
-                return Conflict(path: conflict.path.description, reason: conflict.reason, losingVersion: version == 0 ? nil : version)
+                return Conflict(
+                    index: conflict.index == 0 ? nil : conflict.index, path: conflict.path.description, reason: conflict.reason,
+                    losingVersion: version == 0 ? nil : version)
             }
             return Receipt(version: receipt.version.rawValue, changes: receipt.changes, conflicts: conflicts)
         }
+    }
+
+    /// Whether the session may lack commits because its node cannot reach the volume's leader, or could not when it was opened. Reads may
+    /// then return old content, and `notFound` for newer files. It makes one request within the region.
+    public func mayBeStale() async throws(AtollError) -> Bool {
+        try await session.run("check the session", .read) { [session] _ in try await session.mayBeStale() }
     }
 
     /// Moves the session to the latest version, and returns that version. Waits for running calls first.
