@@ -12,9 +12,10 @@ extension FilesystemVerb {
             guard !json else { return Show.json("conflicts", conflicts) }
             var table = Table(">Number", "Path", "Reason", ">Losing version", ">Size")
             for conflict in conflicts {
-                table.add(
-                    "\(conflict.index)", conflict.path.description, conflict.reason, "\(conflict.losingVersion)",
-                    conflict.isSetAside ? "-" : Show.bytes(conflict.size))
+                let keepsVersion = conflict.losingVersion.rawValue > 0
+                let version: String = keepsVersion ? "\(conflict.losingVersion)" : "none"
+                let size: String = keepsVersion && !conflict.isSetAside ? Show.bytes(conflict.size) : "-"
+                table.add("\(conflict.index)", conflict.path.description, conflict.reason, version, size)
             }
             table.show()
             if let conflict = conflicts.last(where: \.isSetAside) { Self.explain(conflict, of: name) }

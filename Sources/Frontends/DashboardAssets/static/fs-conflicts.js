@@ -1,4 +1,4 @@
-// The Conflicts tab of a volume: changes that lost to a later commit, or were set aside.
+// The Conflicts tab of a volume: conflicts between commits, and changes that were set aside.
 import { byId, el } from "./dom.js";
 import { confirmAction, emptyState } from "./feedback.js";
 import { formatBytes, formatCount } from "./format.js";
@@ -20,6 +20,7 @@ const DISMISS = {
   subject: "the conflict on",
   text: "The current content stays as it is. If you need the losing content, download it first.",
 };
+const DISMISS_LOSSLESS = { ...DISMISS, text: "The current content stays as it is. This conflict lost no content, and keeps no version." };
 const APPLY = {
   label: "Apply",
   operation: "apply_conflict",
@@ -39,12 +40,13 @@ function button({ label, operation, subject, text }, index, path) {
 function row(conflict) {
   const { index, reason, losing_version: version, size, set_aside: isSetAside } = conflict;
   const path = fromField(conflict, "path");
+  const dismiss = version > 0 ? DISMISS : DISMISS_LOSSLESS;
   return [
     [placeLink({ tab: "files", path, version: null }, {}, toText(path)), el("div", { class: "muted" }, reason)],
-    // Version 0 means that the losing side has no content, as with a removal.
+    // Version 0 means that no content was lost, so no version is kept.
     version > 0 ? placeLink({ tab: "files", path, version }, {}, `View in v${version}`) : "None",
     formatBytes(version > 0 && !isSetAside ? size : null),
-    known.mayWrite && (isSetAside ? [APPLY, DISMISS] : [DISMISS]).map((choice) => button(choice, index, path)),
+    known.mayWrite && (isSetAside ? [APPLY, dismiss] : [dismiss]).map((choice) => button(choice, index, path)),
   ];
 }
 
@@ -52,7 +54,7 @@ async function load(signal, draw) {
   const { conflicts } = await reading(signal, (perform) => perform("conflicts", { limit: FETCHED_MAX }));
   conflicts.sort((a, b) => Boolean(b.set_aside) - Boolean(a.set_aside));
   if (conflicts.length === 0) {
-    const text = "When two commits change the same file, the later one wins. The losing content is listed here until you dismiss it.";
+    const text = "Conflicts between commits are listed here, with any content that lost, until you dismiss them.";
     return draw(emptyState("check", "No conflicts", text));
   }
   draw(

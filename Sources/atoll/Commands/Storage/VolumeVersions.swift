@@ -182,7 +182,7 @@ struct VolumeRollback: AsyncParsableCommand {
 
 struct VolumeConflicts: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "conflicts", abstract: "List file versions that lost a write conflict, and changes that were set aside.")
+        commandName: "conflicts", abstract: "List conflicts between commits, and changes that were set aside.")
     @Argument(help: Volume.nameHelp, transform: Volume.name) var name: String
     @Option(help: "Discard the conflict with this number.") var resolve: UInt64?
     @Option(help: "Commit the changes that were set aside under this number. They overwrite newer files.") var apply: UInt64?
