@@ -17,7 +17,7 @@ PACKAGE = Path(__file__).parents[2] / "Sources/PythonSDK/atoll"
 LAYERS = {
     # Values, errors, threads and child processes.
     "base": "exception records retries secret "
-    "_aio _fork _glob _lifeline _names _output _pacing _process _program _python _threads _unsupported",
+    "_aio _caveats _fork _glob _lifeline _names _output _pacing _process _program _python _threads _unsupported",
     # Finds a cluster and sends HTTP requests to it.
     "API client": "client _api _discovery",
     # References to file systems and buckets, with their file operations and mounts.

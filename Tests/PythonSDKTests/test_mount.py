@@ -135,7 +135,8 @@ def test_the_last_commit_wins_and_the_loser_is_kept(volume, point, explicit_comm
         lost, revived = sorted(volume.commit().conflicts, key=lambda conflict: conflict.path)
     assert contents(volume) == {"a": b"mine", "removed": b"back"}
     assert (lost.path, lost.size, read(volume.at(lost.losing_version), lost.path)) == ("/a", 6, b"theirs")
-    assert (revived.path, revived.index, revived.losing_version) == ("/removed", None, None)
+    assert (revived.path, revived.losing_version) == ("/removed", None)
+    assert set(volume.conflicts()) == {lost, revived}
     volume.resolve_conflict(revived)
     assert volume.conflicts() == [lost]
     volume.resolve_conflict(lost)

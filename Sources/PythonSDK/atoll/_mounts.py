@@ -11,7 +11,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import IO
 
-from . import _names, _program, _threads
+from . import _caveats, _names, _program, _threads
 from ._api import catalog, errors
 from ._api.files import Files
 from ._lifeline import Lifeline
@@ -131,10 +131,14 @@ def _unmount(process: "subprocess.Popen[bytes]", directory: str, log: IO[bytes],
     # It is still running if files are open. The signal makes it commit and exit.
     process.terminate()
     reaper.join(UNMOUNT_TIMEOUT_S)
-    said = _text(log).removeprefix(shown)
-    if process.returncode != 0:
-        raise ExecutionError(f"the mount on {directory} failed, and its last changes may be lost: {_program.complaint(said)}")
-    sys.stderr.write(said)
+    notices, said = _caveats.split_notices(_text(log).removeprefix(shown))
+    try:
+        _caveats.warn_notices(notices)
+    finally:
+        # A warning that a filter has made an error must not hide a failure.
+        if process.returncode != 0:
+            raise ExecutionError(f"the mount on {directory} failed, and its last changes may be lost: {_program.complaint(said)}")
+        sys.stderr.write(said)
 
 
 def _end(process: "subprocess.Popen[bytes]", lifeline: Lifeline) -> None:

@@ -105,6 +105,14 @@ class DirectoryNotEmptyError(InvalidError, OSError):
     """The directory has entries."""
 
 
+class StaleDataWarning(UserWarning):
+    """Warning category for a result from a region that cannot reach the leader. It may be out of date, as may a "not found"."""
+
+
+class ConflictWarning(UserWarning):
+    """Warning category for a commit that had conflicts with another. `Volume.conflicts` lists them."""
+
+
 class DeprecationError(UserWarning):
     """Warning category for spellings from older guides."""
 

@@ -60,9 +60,10 @@ class Snapshot:
 
 @dataclass(frozen=True)
 class Conflict:
-    """A path that two commits changed. The later commit won; the other content is in `losing_version`.
+    """A path on which two commits conflict. `reason` is a sentence that says how it ended.
 
-    If no content was lost, as when a removed file was written again, `index` and `losing_version` are None and only the receipt has it.
+    `losing_version` holds the content that lost, and is kept until the conflict is resolved. It is None if no content was lost, as when
+    a removed file was written again. `index` is None if only the receipt has the conflict.
     """
 
     index: int | None

@@ -5,7 +5,7 @@ import os
 import warnings
 from typing import Literal, TypeAlias
 
-from . import _mount_requests, _names
+from . import _caveats, _mount_requests, _names
 from ._aio import blocking
 from ._api import decode, followers
 from ._api.session import CommitOptions
@@ -103,8 +103,9 @@ def perform(directory: str, request: JSON, subject: str) -> JSON:
 
 
 def _reply(directory: str, request: JSON, subject: str) -> JSON:
-    reply = _mount_requests.send(directory, request, subject)
+    reply = _mount_requests.send(directory, {**request, "take_conflicts": True}, subject)
     if "outcome" in reply:
+        _warn(directory, request, reply)
         return reply
     code, cause, hint = (reply["error"][field] for field in ("code", "cause", "hint"))
     is_reload = request["op"] == "reload"
@@ -116,6 +117,19 @@ def _reply(directory: str, request: JSON, subject: str) -> JSON:
         advice = "call commit() first, or reload(discard=True)" if is_reload else "reload(discard=True) and make the change again"
         raise VolumeConflictError(f"cannot {subject}: {cause}; {advice}")
     raise VolumeMountError(f"cannot {subject}: {cause}" + (f"; {hint}" if hint else ""))
+
+
+def _warn(directory: str, request: JSON, reply: JSON) -> None:
+    """The notices are those of all commits since the last request, background commits included."""
+    volume_id, outcome = reply["volume"]["id"], reply["outcome"]
+    notices, _ = _caveats.split_notices("\n".join(reply.get("conflict_notices", ())))
+    _caveats.warn_notices(notices)
+    _caveats.warn_dropped_notices(volume_id, reply.get("dropped_conflict_notices", 0))
+    # Another process may have taken this commit's notice, and an older mount returns none.
+    if outcome["type"] == "receipt" and not any(notice.startswith(f"v{outcome['version']} ") for notice in notices):
+        _caveats.warn_conflicts(volume_id, outcome["version"], decode.receipt(outcome).conflicts)
+    if request["op"] == "reload" and outcome.get("may_be_stale"):
+        _caveats.warn_stale(f"the mount on {directory}")
 
 
 def _open_files(directory: str) -> str:

@@ -129,7 +129,8 @@ package struct MountRun: Sendable {
             throw CommandFailure("mount", point.path, error.description, hint: "choose a writable file")
         }
         if found.id.kind == .volume {
-            let handler = MountRequestHandler(files: files, endpoint: endpoint, nodes: nodes, volume: found, settings: settings)
+            let handler = MountRequestHandler(
+                files: files, endpoint: endpoint, nodes: nodes, volume: found, settings: settings, conflicts: delegate.conflicts)
             mount.control.handler.set { await handler.reply(to: $0) }
         }
         // A signal is handled from before the mount appears, and takes effect once it is there.

@@ -13,6 +13,7 @@ struct MountSessionDelegate: SessionDelegate {
     /// Set after the session is open, because the mount is built on the session.
     let onMove = Hook<@Sendable (SessionEndpoint.Link) -> Void>()
     let onLoss = Hook<@Sendable (String) -> Void>()
+    let conflicts = ConflictNotices()
 
     func willLoseChanges(_ cause: String) { onLoss.function?(cause) }
     func moved(to link: SessionEndpoint.Link) { onMove.function?(link) }
@@ -22,16 +23,15 @@ struct MountSessionDelegate: SessionDelegate {
         RequestTrace.current?.add(operation, outcome.cost, outcome.waits, by: node)
         guard case .receipt(let receipt) = outcome.value, !receipt.conflicts.isEmpty else { return }
         if let conflict = receipt.conflicts.last(where: \.isSetAside) { return report(setAside: conflict) }
-        var seen: Set<String> = []
-        let all = receipt.conflicts.map { String($0.path.description.prefix(200)) }.filter { seen.insert($0).inserted }
-        let paths = all.prefix(3).joined(separator: ", ") + (all.count > 3 ? " and \(all.count - 3) more" : "")
-        let advice = receipt.conflicts.contains { $0.index > 0 } ? "; `atoll volume conflicts` lists what was replaced" : ""
-        Terminal.error(MountNotice.conflict.line("\(receipt.version) overrode another client's change to \(paths)\(advice)"))
+        let shown: [String] = receipt.conflicts.prefix(3).map { "\($0.path.description.prefix(200)) (\($0.reason))" }
+        let paths = shown.joined(separator: ", ") + (receipt.conflicts.count > 3 ? " and \(receipt.conflicts.count - 3) more" : "")
+        // The Python SDK recognises the first word, here and below.
+        conflicts.report("\(receipt.version) conflicts with another commit: \(paths); see `atoll volume conflicts \(volume)`")
     }
 
     func report(setAside conflict: ConflictSummary) {
         let text = "changes under \(conflict.path) were not published; \(FileFailure.setAside(conflict).cause)"
-        Terminal.error(MountNotice.conflict.line("\(text); see `atoll volume conflicts \(volume)`"))
+        conflicts.report("\(text); see `atoll volume conflicts \(volume)`")
     }
 
     func refused(_ operation: FileOperation, _ failure: FileFailure, node: String) {

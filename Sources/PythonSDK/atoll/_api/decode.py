@@ -57,7 +57,7 @@ def entry(value: JSON, shown_path: str) -> FileEntry:
 
 
 def conflict(value: JSON) -> Conflict:
-    # The API reports 0 where no content was lost.
+    # The API reports 0 for a conflict that is not listed, and for one that keeps no version.
     return Conflict(value["index"] or None, path(value), value["reason"], value["losing_version"] or None, value["size"])
 
 

@@ -12,7 +12,7 @@ from urllib.parse import quote
 
 import httpx
 
-from .. import _threads
+from .. import _caveats, _threads
 from ..exception import ConflictError, ExecutionError, InvalidError
 from ..records import Receipt
 from . import catalog, decode, errors, outcomes
@@ -131,6 +131,9 @@ class Files:
             if force and not (is_volume or is_private):
                 return self._replace(path, source, request, reach)
             stored = self._retrying(lambda node: self.transport.send(node, request, source.blocks(path, reach)), is_safe=force)
+        if stored.get("receipt"):
+            receipt = decode.receipt(stored["receipt"])
+            _caveats.warn_conflicts(self.record.id, receipt.version, receipt.conflicts)
         return int(stored["bytes"])
 
     def was_stored(self, path: str, size: int | None, content: Iterable[bytes], attempt: outcomes.Attempt) -> bool:

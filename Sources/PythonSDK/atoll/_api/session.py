@@ -6,7 +6,7 @@ import re
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 
-from .. import _threads
+from .. import _caveats, _threads
 from ..exception import AlreadyExistsError, Error, InvalidError, NotFoundError
 from ..records import Receipt
 from . import catalog, decode, errors
@@ -193,6 +193,8 @@ def transact(
             return commit(session)
 
     try:
-        return decode.receipt(transport.retrying(attempt))
+        receipt = decode.receipt(transport.retrying(attempt))
     except TRANSIENT as error:
         raise errors.outcome_unknown(error) if may_be_committed else error from None
+    _caveats.warn_conflicts(record.id, receipt.version, receipt.conflicts)
+    return receipt

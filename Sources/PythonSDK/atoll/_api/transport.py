@@ -9,7 +9,7 @@ from typing import Any, TypeAlias, TypeVar
 
 import httpx
 
-from .. import _fork, _threads
+from .. import _caveats, _fork, _threads
 from ..exception import ExecutionError, InvalidError, NotFoundError, ServiceError, TimeoutError
 from . import errors, probes, tls
 from .connections import Connections
@@ -123,6 +123,9 @@ class Transport:
                     timeout=httpx.Timeout(request.timeout + _SLACK_S, connect=_CONNECT_TIMEOUT_S),
                 ) as response,
             ):
+                # Other requests, such as an app's heartbeats, return no data. A server error is no result.
+                if "atoll-may-be-stale" in response.headers and request.url.startswith("/filesystems") and not response.is_server_error:
+                    _caveats.warn_stale(f"the node at {node}")
                 if not response.is_success:
                     response.read()
                     raise errors.from_response(response, request.subject, request.path)

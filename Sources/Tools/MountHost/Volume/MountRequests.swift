@@ -29,6 +29,8 @@ struct MountReply {
     var outdated: OutdatedFiles?
     /// With a status, and when they were requested.
     var followers: FollowerList?
+    /// If the request has `take_conflicts`, and succeeds: see `ConflictNotices.take`.
+    var conflictNotices: (lines: [String], dropped: Int)?
 
     var bytes: [UInt8] {
         var writer = JSONWriter()
@@ -41,6 +43,10 @@ struct MountReply {
             if let commitError { writer.field("commit_error", commitError) }
             outdated?.writeFields(to: &writer)
             followers?.writeFields(to: &writer)
+            if let conflictNotices {
+                writer.field("conflict_notices", strings: conflictNotices.lines)
+                writer.field("dropped_conflict_notices", conflictNotices.dropped)
+            }
             switch result {
             case .success(let value): writer.field("outcome", FileOutcome(value: value, cost: OperationCost()))
             case .failure(let failure):
@@ -95,8 +101,16 @@ struct MountRequestHandler: Sendable {
     let nodes: RegionNodes
     let volume: FilesystemReport
     let settings: MountSettings
+    var conflicts: ConflictNotices?
 
     func reply(to request: [UInt8]) async -> [UInt8] {
+        var reply = await execute(request)
+        let json = try? JSON.document(request, of: "request", values: 1_000)
+        if case .success = reply.result, json?["take_conflicts"]?.flag == true { reply.conflictNotices = conflicts?.take() }
+        return reply.bytes
+    }
+
+    private func execute(_ request: [UInt8]) async -> MountReply {
         var result: Result<FileValue, FileFailure>
         var usage: Result<VolumeUsage, FileFailure>?
         var current = volume
@@ -105,9 +119,9 @@ struct MountRequestHandler: Sendable {
             let limit = json["timeout_ms"]?.uint64.map { Duration.milliseconds(min($0, 600_000)) }
             switch json["op"]?.text {
             // Two operations, because an older mount would ignore an option.
-            case "tag": return try await tag(try json.string("name"), ifUnchanged: false, within: limit).bytes
-            case "tag_if_unchanged": return try await tag(try json.string("name"), ifUnchanged: true, within: limit).bytes
-            case "followers": return try await followers(json).bytes
+            case "tag": return try await tag(try json.string("name"), ifUnchanged: false, within: limit)
+            case "tag_if_unchanged": return try await tag(try json.string("name"), ifUnchanged: true, within: limit)
+            case "followers": return try await followers(json)
             default: break
             }
             let operation = try FileOperation(json: json)
@@ -128,7 +142,7 @@ struct MountRequestHandler: Sendable {
             reply.uncachedChunks = await files.countUncachedChunks()
             reply.followers = try? await nodes.node(endpoint.link.node.address).probe.followers(of: volume.id)
         }
-        return reply.bytes
+        return reply
     }
 
     /// Commits, and tags the last version that this mount has published or loaded.
