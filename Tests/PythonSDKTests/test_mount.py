@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 
 from atoll import FileEntryType, _mounts
-from atoll.exception import ExecutionError, InvalidError, NotFoundError, VolumeConflictError
+from atoll.exception import ExecutionError, InvalidError, NotFoundError, OutdatedFileWarning, VolumeConflictError
 from clusters import REGIONS, wait_for
 from storage import contents, paths, put, read
 
@@ -117,7 +117,8 @@ def test_reload_protects_staged_changes_and_open_files(volume, point, explicit_c
         with open(point / "a", "rb") as file:
             with pytest.raises(RuntimeError, match="there are open files preventing the operation: path a is open"):
                 volume.reload(mode="strict")
-            volume.reload()
+            with pytest.warns(OutdatedFileWarning, match="1 open file stays .* until reopened: a$"):
+                volume.reload()
             assert (file.read(), (point / "a").read_bytes()) == (b"old", b"new")
     assert paths(volume) == ["a"]
 

@@ -8,7 +8,7 @@ from collections.abc import Sequence
 from types import FrameType
 
 from . import _fork
-from .exception import ConflictWarning, StaleDataWarning
+from .exception import ConflictWarning, OutdatedFileWarning, StaleDataWarning
 from .records import Conflict
 
 # A line of a mount's log (`MountNotice.conflict`). It names the volume and the version, so each commit has its own.
@@ -27,6 +27,14 @@ def warn_stale(source: str) -> None:
     """The text is the same for all files, so that Python's default filter shows it once for a loop over them."""
     text = f"{source} cannot reach the leader, so this result may be out of date, and newer files may seem missing; see `atoll status`"
     _warn(StaleDataWarning(text))
+
+
+def warn_outdated_files(directory: str, paths: Sequence[str], count: int) -> None:
+    """`paths` are the first of `count`."""
+    if count:
+        subject = "1 open file stays" if count == 1 else f"{count} open files stay"
+        more = f" and {count - len(paths)} more" if count > len(paths) else ""
+        _warn(OutdatedFileWarning(f"{subject} on an earlier version of {directory} until reopened: {', '.join(paths)}{more}"))
 
 
 def warn_conflicts(volume_id: str, version: int, conflicts: Sequence[Conflict]) -> None:

@@ -113,6 +113,10 @@ class ConflictWarning(UserWarning):
     """Warning category for a commit that had conflicts with another. `Volume.conflicts` lists them."""
 
 
+class OutdatedFileWarning(UserWarning):
+    """Warning category for open files that keep their old content after a reload."""
+
+
 class DeprecationError(UserWarning):
     """Warning category for spellings from older guides."""
 

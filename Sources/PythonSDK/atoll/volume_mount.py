@@ -128,6 +128,8 @@ def _warn(directory: str, request: JSON, reply: JSON) -> None:
     # Another process may have taken this commit's notice, and an older mount returns none.
     if outcome["type"] == "receipt" and not any(notice.startswith(f"v{outcome['version']} ") for notice in notices):
         _caveats.warn_conflicts(volume_id, outcome["version"], decode.receipt(outcome).conflicts)
+    if request["op"] == "reload":
+        _caveats.warn_outdated_files(directory, reply.get("outdated_files", ()), reply.get("outdated_file_count", 0))
     if request["op"] == "reload" and outcome.get("may_be_stale"):
         _caveats.warn_stale(f"the mount on {directory}")
 
