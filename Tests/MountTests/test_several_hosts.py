@@ -114,12 +114,54 @@ def test_a_late_shard_follows_its_directory(volume):
     save(first, 1, 0)
     commit(first)
     reload(late)
+    save(late, 1, 1)
     (first / "tmp-1").rename(first / "step-1")
     commit(first)
-    save(late, 1, 1)
     conflicts = commit(late)
     assert volume.published() == checkpoint(1, 2)
     assert conflicts and paths(listed(volume)) == paths(conflicts)
+
+
+def test_ranks_commit_after_rank_0_has_renamed_their_directory(volume):
+    first, *others = points = mount_ranks(volume, 3)
+    for step in (1, 2):
+        for rank, point in enumerate(points):
+            save(point, step, rank)
+        (first / f"tmp-{step}").rename(first / f"step-{step}")
+        assert commit(first) == ()
+        assert [paths(commit(point)) for point in others] == [[f"tmp-{step}"]] * 2
+    reload(others[0])
+    assert volume.published() == files_in(others[0]) == checkpoint(1, 3) | checkpoint(2, 3)
+
+
+def test_a_shard_that_was_committed_unfinished_follows_its_directory(volume):
+    first, slow = mount_ranks(volume, 2)
+    halves = [os.urandom(300_000) for _ in range(2)]
+    for point in (first, slow):
+        (point / "tmp").mkdir()
+    with open(slow / "tmp/shard", "wb", 0) as file:
+        file.write(halves[0])
+        os.fsync(file.fileno())
+        commit(slow)
+        file.write(halves[1])
+    (first / "tmp").rename(first / "step")
+    commit(first)
+    assert paths(commit(slow)) == ["tmp"]
+    assert volume.published() == {"step/shard": b"".join(halves)}
+
+
+def test_a_writer_keeps_its_path_when_another_host_renames_its_open_file(volume):
+    volume.put({"model": b"good"})
+    careful, stale = mount_ranks(volume, 2)
+    with open(stale / "model", "r+b", 0) as file:
+        (careful / "model").rename(careful / "model.bak")
+        commit(careful)
+        file.write(b"first")
+        assert paths(commit(stale)) == ["model"]
+        reload(stale)
+        file.write(b" and second")
+    assert commit(stale) == ()
+    assert volume.published() == files_in(stale) == {"model": b"first and second", "model.bak": b"good"}
 
 
 def test_removing_a_step_reports_the_shards_that_rank_0_never_saw(volume):

@@ -17,11 +17,15 @@ import Testing
             sessions = (0..<3).map { .init(volume, "", seed: $0, incremental: true) }
         }
 
-        @discardableResult
-        mutating func commit(_ host: Int, _ calls: [PathCall]) throws -> [ConflictReason] {
+        mutating func stage(_ host: Int, _ calls: [PathCall]) throws {
             time += 1
-            sessions[host].form = .byPath
             for call in calls { try sessions[host].staged.perform(call, at: time) }
+        }
+
+        @discardableResult
+        mutating func commit(_ host: Int, _ calls: [PathCall] = []) throws -> [ConflictReason] {
+            try stage(host, calls)
+            sessions[host].form = .byPath
             return try sessions[host].commit(&volume, time).conflicts.map(\.reason)
         }
 
@@ -43,9 +47,59 @@ import Testing
     @Test func aLateShardFollowsTheRenamedDirectory() throws {
         var hosts = try Hosts()
         try hosts.commit(1, [.mkdir("/tmp")])
+        try hosts.stage(1, [.put("/tmp/1", "one")])
         try hosts.commit(0, [.mkdir("/tmp"), .put("/tmp/0", "zero"), .rename("/tmp", to: "/step")])
-        #expect(try hosts.commit(1, [.put("/tmp/1", "one")]) == [.directoryFollowed])
+        #expect(try hosts.commit(1) == [.directoryFollowed])
         #expect(try hosts.files() == ["/step/0": "zero", "/step/1": "one"])
+    }
+
+    @Test(arguments: [false, true]) func ranksCommitAfterTheRename(commitsFirst: Bool) throws {
+        var hosts = try Hosts()
+        for rank in 0..<3 { try hosts.stage(rank, [.mkdir("/run"), .mkdir("/run/tmp"), .put("/run/tmp/config", "same")]) }
+        for rank in 1..<3 { try hosts.stage(rank, [.mkdir("/run/tmp/shards"), .put("/run/tmp/shards/\(rank)", "shard \(rank)")]) }
+        if commitsFirst { try hosts.commit(0) }
+        try hosts.commit(0, [.rename("/run/tmp", to: "/run/step")])
+        hosts.volume = try throughSnapshot(hosts.volume)
+        for rank in 1..<3 { #expect(try hosts.commit(rank) == [.directoryFollowed]) }
+        #expect(try hosts.files() == ["/run/step/config": "same", "/run/step/shards/1": "shard 1", "/run/step/shards/2": "shard 2"])
+    }
+
+    @Test func aDirectoryThatIsCreatedAfterTheRenameIsAnother() throws {
+        var hosts = try Hosts()
+        try hosts.commit(0, [.mkdir("/tmp"), .put("/tmp/0", "zero"), .rename("/tmp", to: "/first")])
+        #expect(try hosts.commit(1, [.mkdir("/tmp"), .put("/tmp/1", "one")]) == [])
+        #expect(try hosts.files() == ["/first/0": "zero", "/tmp/1": "one"])
+    }
+
+    @Test(arguments: [false, true], [false, true]) func eachStepUsesOneTemporaryName(isLate: Bool, isFrozen: Bool) throws {
+        var hosts = try Hosts()
+        var expected: [String: String] = [:]
+        for step in 1...3 {
+            let name = isFrozen ? "frozen" : "shard-\(step)"
+            try hosts.stage(1, (step == 1 ? [.mkdir("/tmp")] : []) + [.put("/tmp/\(name)", "weights")])
+            if !isLate { try hosts.commit(1) }
+            try hosts.commit(0, [.mkdir("/tmp"), .rename("/tmp", to: "/step-\(step)")])
+            if isLate { try hosts.commit(1) }
+            expected["/step-\(step)/\(name)"] = "weights"
+        }
+        #expect(try hosts.files() == expected)
+    }
+
+    @Test(arguments: [("half and the rest", []), ("with a header", [ConflictReason.bothEdited])])
+    func aShardThatWasCommittedUnfinishedIsCompleted(content: String, losses: [ConflictReason]) throws {
+        var hosts = try Hosts()
+        try hosts.commit(1, [.mkdir("/tmp"), .put("/tmp/1", "half")])
+        try hosts.stage(1, [.write("/tmp/1", content)])
+        try hosts.commit(0, [.mkdir("/tmp"), .rename("/tmp", to: "/step")])
+        #expect(try hosts.commit(1) == losses + [.directoryFollowed])
+        #expect(try hosts.files() == ["/step/1": content])
+    }
+
+    @Test func aWriteAfterTheRenameLeavesTheRenamedDirectoryAlone() throws {
+        var hosts = try Hosts([.mkdir("/best"), .put("/best/weights", "good")])
+        try hosts.commit(0, [.rename("/best", to: "/archive")])
+        #expect(try hosts.commit(1, [.write("/best/weights", "worse")]) == [.directoryRestored, .editedAfterDelete])
+        #expect(try hosts.files() == ["/archive/weights": "good", "/best/weights": "worse"])
     }
 
     @Test func oneOfTwoRenamedDirectoriesWinsWhole() throws {

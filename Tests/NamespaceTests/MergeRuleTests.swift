@@ -36,6 +36,8 @@ import Testing
         var sessions: [Int: PublishedObjectsTests.Session] = [:]
         var found: [(Clause, String)] = []
         let undoes = seed % 4 == 3
+        // Each host's calls then precede those of the commits before it, so its new directories can follow their renames.
+        let commitsLate = seed % 5 == 4
         for round in 0..<24 {
             let host = generator.below(3)
             if generator.below(3) == 0 { sessions[host] = nil }
@@ -51,14 +53,15 @@ import Testing
                 serial += 1
                 calls.draw(&generator, serial: serial)
             }
-            for call in calls.calls { try session.staged.perform(call, at: Int64(round * 2 + 1)) }
+            for call in calls.calls { try session.staged.perform(call, at: Int64(commitsLate ? 100 - round : round * 2 + 1)) }
             try #require(try PlainTree(session.staged.tree).listing() == calls.view.listing(), "the model differs after \(calls.calls)")
             let latest = try PlainTree(volume.tree)
             let conflicts = try session.commit(&volume, Int64(round * 2 + 2)).conflicts.filter { $0.reason != hidden }
             sessions[host] = session
             let commit = Commit(
                 seen: seen, calls: calls, latest: latest, result: try PlainTree(volume.tree), conflicts: conflicts, volume: volume)
-            for clause in Clause.allCases where try !(clause == .replay && undoes) && !holds(clause, commit) {
+            let skipped: [Clause] = (undoes ? [.replay] : []) + (commitsLate ? [.noFalseConflict] : [])
+            for clause in Clause.allCases where try !skipped.contains(clause) && !holds(clause, commit) {
                 let parts: [Any] = [seen.listing(), calls.calls, latest.listing(), commit.result.listing(), conflicts.map(\.reason)]
                 let lines = zip(["seen", "calls", "latest", "result", "conflicts"], parts).map { "\($0): \($1)" }
                 found.append((clause, "seed \(seed), round \(round), \(clause)\n" + lines.joined(separator: "\n")))

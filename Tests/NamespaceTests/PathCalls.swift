@@ -40,7 +40,7 @@ struct PathCalls {
             let directories = all.filter { view.isDirectory($0) && $0.count < 6 }
             return directories[generator.below(directories.count)] + "/" + ["a", "b", "c"][generator.below(3)]
         }
-        let content = generator.below(5) == 0 ? "common" : "t\(serial)"
+        let content = generator.below(5) == 0 ? "common" : "t\(serial)."
         switch generator.below(16) {
         case 0..<3: add(.mkdir(any()))
         case 3..<6: add(.put(any(), content))

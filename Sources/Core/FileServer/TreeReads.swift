@@ -27,21 +27,6 @@ extension NamespaceTree {
         inode(id)?.size == tree.inode(other)?.size && holdsPrefix(id, of: other, in: tree)
     }
 
-    /// Whether a file of another tree begins with the whole content of a file here.
-    ///
-    /// It reads no chunk, so equal bytes that were written again into other chunks count as different. An append never does that: it
-    /// leaves the earlier extents and inline bytes as they are. A commit may drop the zeros at the end of inline content.
-    package func holdsPrefix(_ id: InodeID, of other: InodeID, in tree: NamespaceTree) -> Bool {
-        guard let mine = inode(id), let its = tree.inode(other), mine.type == .file, its.type == .file, mine.size <= its.size,
-            let content = try? (inlineContent(of: id), extents(of: id, in: 0..<mine.size)),
-            let itsContent = try? (tree.inlineContent(of: other), tree.extents(of: other, in: 0..<mine.size))
-        else { return false }
-        let itsInline = Array(itsContent.0.prefix(Int(clamping: mine.size)))
-        let shared = min(content.0.count, itsInline.count)
-        return content.1 == itsContent.1 && content.0[..<shared] == itsInline[..<shared]
-            && (content.0[shared...] + itsInline[shared...]).allSatisfy { $0 == 0 }
-    }
-
     package func child(_ name: [UInt8], of directory: InodeID) throws(FileFailure) -> FileAttributes {
         let found = try told { () throws(NamespaceError) in try lookup(directory, name) }
         return FileAttributes(found.id, found.inode)

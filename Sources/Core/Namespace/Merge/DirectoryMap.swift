@@ -5,8 +5,8 @@ import Primitives
 /// That is the one at the path where the session found or created it. Two of the session's directories never share one, and
 /// ancestors map to ancestors, so the session's renames cannot form a cycle in the volume.
 ///
-/// There is one exception to paths. If another commit has renamed a directory, and the session has only added to it, the additions
-/// follow it. A rank that commits its shard late thus still completes the checkpoint.
+/// There is one exception to paths. If another commit has renamed a directory after the session wrote into it, those writes follow
+/// it, as on a shared disk. A rank that commits its shard late thus still completes the checkpoint.
 struct DirectoryMap {
     private let index: ChangeIndex
     // The tables are by raw inode number, for looking up only.
@@ -14,14 +14,16 @@ struct DirectoryMap {
     private var basePlaces: [UInt64: EntryName] = [:]
     private var stagedPlaces: [UInt64: EntryName] = [:]
     private var origins: [UInt64: DirectoryOrigin] = [:]
+    private let renames: [EntryName: [DirectoryRename]]
     private var found: [UInt64: InodeID] = [InodeID.root.rawValue: .root]
     /// The values of `found`.
     private var claimed: Set<UInt64> = [InodeID.root.rawValue]
     /// Directories that were found under another path than the session's.
     private(set) var followed: [InodeID] = []
+    private var relocated: Set<UInt64> = []
 
-    init(_ index: ChangeIndex) {
-        self.index = index
+    init(_ index: ChangeIndex, renames: RenameLog) {
+        (self.index, self.renames) = (index, renames.renames(since: index.changes.base))
         let changes = index.changes
         var all: [InodeID] = []
         for hint in changes.directories where hint.id != .root {
@@ -39,13 +41,16 @@ struct DirectoryMap {
         // In the order of their creation: the first one that was made at a path is the one that met the others' directory.
         all += changes.inodes.filter { $0.id.isProvisional && $0.inode.isDirectory }.map(\.id).sorted()
         findAll(all, following: nil)
-        if all.contains(where: { !$0.isProvisional && self[$0] == nil }) { findAll(all, following: disturbedDirectories()) }
+        guard all.contains(where: { self[$0] == nil && (!$0.isProvisional || wasRenamedLater($0)) }) else { return }
+        findAll(all, following: DirectoryActivity(index, map: self))
     }
 
     subscript(directory: InodeID) -> InodeID? { found[directory.rawValue] }
 
     /// Whether a directory of the volume stands for one of the session's.
     func isClaimed(_ real: InodeID) -> Bool { claimed.contains(real.rawValue) }
+    /// Whether the session's directory, or one above it, has followed a rename that the session did not make.
+    func isRelocated(_ directory: InodeID) -> Bool { relocated.contains(directory.rawValue) }
     func origin(of directory: InodeID) -> DirectoryOrigin? { origins[directory.rawValue] }
     func basePlace(of directory: InodeID) -> EntryName? { basePlaces[directory.rawValue] }
     func stagedPlace(of directory: InodeID) -> EntryName? { stagedPlaces[directory.rawValue] }
@@ -90,8 +95,8 @@ struct DirectoryMap {
         return place.map { DirectoryOrigin(id: directory, ancestor: $0.directory, names: [$0.name]) }
     }
 
-    /// With `disturbed`, the other directories may be followed to their new paths.
-    private mutating func findAll(_ directories: [InodeID], following disturbed: Set<UInt64>?) {
+    /// With `activity`, directories may be followed to their new paths.
+    private mutating func findAll(_ directories: [InodeID], following activity: DirectoryActivity?) {
         var visited: Set<UInt64> = []
         for directory in directories {
             var chain: [DirectoryOrigin] = []
@@ -103,8 +108,10 @@ struct DirectoryMap {
             for source in chain.reversed() {
                 if let real = walk(source) {
                     claim(real, for: source.id)
-                } else if let disturbed, canFollow(source, isDisturbed: disturbed.contains(source.id.rawValue)) {
-                    claim(source.id, for: source.id)
+                    if isRelocated(source.ancestor) { relocated.insert(source.id.rawValue) }
+                } else if let activity, let real = follow(source, activity) {
+                    claim(real, for: source.id)
+                    if !index.isNamed(source.id) { relocated.insert(source.id.rawValue) }
                     followed.append(source.id)
                 }
             }
@@ -125,36 +132,28 @@ struct DirectoryMap {
         }
     }
 
-    private func canFollow(_ source: DirectoryOrigin, isDisturbed: Bool) -> Bool {
+    private func follow(_ source: DirectoryOrigin, _ activity: DirectoryActivity) -> InodeID? {
         let id = source.id
-        guard !id.isProvisional, !isClaimed(id), let inode = index.before.inode(id), inode.isDirectory, inode.parent.rawValue != 0 else {
-            return false
+        if index.isNamed(id) {
+            // Both commits may have renamed it alike.
+            return !isClaimed(id) && stagedPlace(of: id).flatMap(entry(at:))?.target.inode == id ? id : nil
         }
-        // Both commits have renamed it alike.
-        if index.isNamed(id), let place = stagedPlace(of: id) { return entry(at: place)?.target.inode == id }
-        return !isDisturbed && self[source.ancestor] != nil
+        guard !activity.isDisturbed(id) else { return nil }
+        // A job may use one temporary name for each of its steps.
+        let rename = renames(from: source).first { activity.hasOnlyAppended(in: id) ? $0.id == id : activity.precedes($0.time, in: id) }
+        guard let real = rename?.id, !isClaimed(real), let inode = index.before.inode(real) else { return nil }
+        return inode.isDirectory && inode.parent.rawValue != 0 ? real : nil
     }
 
-    /// The directories that the session has removed, or below which it has done more than add objects and rename files in place.
-    private func disturbedDirectories() -> Set<UInt64> {
-        var disturbed: Set<UInt64> = []
-        func disturb(_ directory: InodeID) {
-            var next: InodeID? = directory
-            while let id = next, disturbed.insert(id.rawValue).inserted { next = (basePlace(of: id) ?? stagedPlace(of: id))?.directory }
-        }
-        for entry in index.changes.entries {
-            let directory = entry.name.directory
-            if let old = entry.old {
-                let staysHere =
-                    index.isNamed(old.inode) && index.change(of: old.inode)?.names.contains { $0.directory == directory } == true
-                if entry.new != nil || !staysHere { disturb(old.type == .directory ? old.inode : directory) }
-            }
-            if let new = entry.new, new.type == .directory, !new.inode.isProvisional || origin(of: new.inode) != nil { disturb(directory) }
-        }
-        for change in index.changes.inodes where !change.id.isProvisional && change.isEdit {
-            for name in change.names { disturb(name.directory) }
-            if change.inode.isDirectory, !change.unchanged.isSuperset(of: [.xattrs, .mode, .owner, .group]) { disturb(change.id) }
-        }
-        return disturbed
+    private func renames(from source: DirectoryOrigin) -> [DirectoryRename] {
+        guard origin(of: source.id) == nil, let parent = self[source.ancestor] else { return [] }
+        return renames[EntryName(directory: parent, name: source.names[0])] ?? []
+    }
+
+    /// Whether another commit has renamed the directory at the path of a new one, after the session had created that. On a shared disk,
+    /// the two would have been one directory.
+    func wasRenamedLater(_ directory: InodeID) -> Bool {
+        guard !renames.isEmpty, let source = source(of: directory), let born = index.change(of: directory)?.inode.born else { return false }
+        return renames(from: source).contains { born < $0.time }
     }
 }

@@ -1,4 +1,4 @@
-import Primitives
+package import Primitives
 
 /// A file of the volume that has the content and extended attributes that a session saw in another one.
 ///
@@ -29,6 +29,12 @@ extension NamespaceTree {
         guard let mine = inode(id), let theirs = tree.inode(other), !mine.isDirectory else { return false }
         return mine.type == theirs.type && mine.size == theirs.size && mine.device == theirs.device
             && content(of: id, mine) == tree.content(of: other, theirs)
+    }
+
+    /// Whether a file of another tree begins with the whole content of a file here. See `FileContent.begins(with:)`.
+    package func holdsPrefix(_ id: InodeID, of other: InodeID, in tree: NamespaceTree) -> Bool {
+        guard let mine = inode(id), let theirs = tree.inode(other), mine.type == .file, theirs.type == .file else { return false }
+        return mine.size <= theirs.size && tree.content(of: other, theirs).begins(with: content(of: id, mine))
     }
 
     /// The entry that has the same path as `place` has in `tree`. Symbolic links are not followed.

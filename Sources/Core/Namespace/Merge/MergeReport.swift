@@ -12,6 +12,7 @@ struct MergeReport {
     private let time: WallTime
     private var conflicts: [ConflictRecord] = []
     private var listed: Set<Key> = []  // looked up only
+    private var lost: Set<InodeID> = []  // looked up only
     private var overlaps: [[UInt8]] = []
     var renumbering: [VolumeCommit.Renumbering] = []
     var filesChanged: UInt64 = 0
@@ -24,8 +25,11 @@ struct MergeReport {
 
     /// An object of the latest version has lost its content or its place there. The conflict keeps that version.
     mutating func lose(_ id: InodeID, at place: EntryName?, _ reason: ConflictReason) {
+        lost.insert(id)
         add(reason, path(of: place), index.before.inode(id).map { ConflictRecord.Losing(version: latest, id: id, inode: $0) })
     }
+
+    func hasLost(_ id: InodeID) -> Bool { lost.contains(id) }
 
     /// Both sides have changed a place of the latest version. Nil is the root.
     mutating func overlap(at place: EntryName?) { overlaps.append(Array(path(of: place).suffix(ConflictRecord.pathBytes))) }

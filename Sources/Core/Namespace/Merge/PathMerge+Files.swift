@@ -47,6 +47,8 @@ extension PathMerge {
             report.note(.linksDiffer, at: report.path(of: place))
         }
         let isWritten = !change.unchanged.contains(.content)
+        let isRelocated = (kept + names.removed).contains { directories.isRelocated($0.directory) }
+        defer { if isWritten, isRelocated { keepOverwritten(subject.inode, by: change, at: place) } }
         // What the session has written must end up under a name.
         let lost = isWritten && given.isEmpty && !found.prefix(kept.count).contains { $0?.target == subject } ? kept : []
         guard isOther, isWritten, let inode = index.before.inode(subject.inode) else {
@@ -64,6 +66,14 @@ extension PathMerge {
         }
         replaced.append(subject.inode)
         return lost
+    }
+
+    /// The session has never seen the file under that path, so anything but an append keeps its content in a conflict.
+    private mutating func keepOverwritten(_ id: InodeID, by change: InodeChange, at place: EntryName) {
+        guard !report.hasLost(id), let inode = index.before.inode(id), inode.hasContent,
+            index.wholeContent(of: change)?.begins(with: index.before.content(of: id, inode)) != true
+        else { return }
+        report.lose(id, at: place, .bothEdited)
     }
 
     /// None of the file's old paths has a file any more.

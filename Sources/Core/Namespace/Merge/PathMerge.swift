@@ -39,10 +39,10 @@ struct PathMerge {
     /// Directories of other commits whose names the session has taken.
     private var displaced: [(id: InodeID, place: EntryName)] = []
 
-    init(state: NamespaceState, changes: VolumeChanges, stamp: Stamp) throws(NamespaceError) {
+    init(state: NamespaceState, changes: VolumeChanges, renames: RenameLog, stamp: Stamp) throws(NamespaceError) {
         (self.state, self.stamp) = (state, stamp)
         index = try ChangeIndex(changes, on: state)
-        directories = DirectoryMap(index)
+        directories = DirectoryMap(index, renames: renames)
         report = MergeReport(index, latest: state.version, time: stamp.time)
     }
 
@@ -59,7 +59,26 @@ struct PathMerge {
         state.tree.keepSessionTimes(index, stamp, created: { objects[$0.rawValue] }) { id in
             directories.basePlace(of: id) == nil ? !redirected.contains(id.rawValue) : directories[id] == id
         }
-        return report.outcome(state)
+        var outcome = report.outcome(state)
+        outcome.renames = directoryRenames()
+        return outcome
+    }
+
+    /// The directories that have left the place where the session found or created them.
+    private func directoryRenames() -> [DirectoryRename] {
+        var former = index.changes.origins.compactMap { origin in
+            origin.names.count == 1 ? (origin.id, EntryName(directory: origin.ancestor, name: origin.names[0])) : nil
+        }
+        for entry in index.changes.entries {
+            if let old = entry.old, old.type == .directory, index.isNamed(old.inode) { former.append((old.inode, entry.name)) }
+        }
+        return former.suffix(RenameLog.capacity).compactMap { id, place in
+            guard let real = directories[id] ?? objects[id.rawValue],
+                let parent = directories[place.directory] ?? objects[place.directory.rawValue]
+            else { return nil }
+            let time = index.change(of: id)?.inode.changed ?? index.changes.times.first { $0.id == id }?.changed ?? stamp.time
+            return DirectoryRename(place: EntryName(directory: parent, name: place.name), id: real, after: state.version, time: time)
+        }
     }
 
     // MARK: Detaching
@@ -75,7 +94,7 @@ struct PathMerge {
             report.overlap(at: place)
         }
         for id in directories.followed {
-            guard let place = directories.basePlace(of: id) else { continue }
+            guard let place = directories.basePlace(of: id) ?? directories.stagedPlace(of: id) else { continue }
             report.note(index.isNamed(id) ? .notRenamed : .directoryFollowed, at: directories.basePath(of: place))
         }
     }
@@ -107,13 +126,14 @@ struct PathMerge {
     // MARK: Attaching
 
     private mutating func attachNames() throws(NamespaceError) {
+        let followed = Set(directories.followed)  // looked up only
         for entry in index.changes.entries {
             guard let new = entry.new, new.inode != entry.old?.inode else { continue }
             if new.type != .directory {
                 if let id = new.inode.isProvisional ? newFile(new.inode) : objects[new.inode.rawValue] { try attach(id, at: entry.name) }
             } else if let real = directories[new.inode] {
                 if new.inode.isProvisional { report.renumbering.append(.init(provisional: new.inode, real: real)) }
-                try attach(real, at: entry.name)
+                if !new.inode.isProvisional || !followed.contains(new.inode) { try attach(real, at: entry.name) }
             } else if new.inode.isProvisional {
                 // An existing directory that is gone comes back only if something is put into it.
                 _ = try directory(new.inode)
@@ -161,7 +181,8 @@ struct PathMerge {
             }
             let xattrs = change?.xattrs ?? [index.base, index.before].lazy.compactMap { $0 }.first { $0.inode(id) != nil }?.xattrs(of: id)
             try attach(create(id, like: inode, content: nil, xattrs: xattrs ?? []), at: place)
-            if !id.isProvisional { report.note(.directoryRestored, at: directories.stagedPath(of: place)) }
+            guard !id.isProvisional || directories.wasRenamedLater(id) else { continue }
+            report.note(.directoryRestored, at: directories.stagedPath(of: place))
         }
         guard let real = directories[id] ?? objects[id.rawValue], state.tree.inode(real)?.isDirectory == true else {
             throw index.malformed(id, "entries in what is no directory")
@@ -213,7 +234,7 @@ struct PathMerge {
 
     /// Whether the session has seen the file's content under that name, or has put the same content there.
     private mutating func isDispensable(_ file: Unlinked, _ successor: InodeID?) -> Bool {
-        if let entry = file.entry, let old = entry.old {
+        if let entry = file.entry, let old = entry.old, !directories.isRelocated(entry.name.directory) {
             if file.id == old.inode, index.before.inode(file.id)?.editID == entry.oldEdit { return true }
             report.overlap(at: file.place)
             if index.hasSeen(file.id, as: old.inode, edit: entry.oldEdit) { return true }

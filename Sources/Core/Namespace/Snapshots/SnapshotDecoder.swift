@@ -16,6 +16,7 @@ package struct SnapshotDecoder {
     private var tags = TagTable()
     private var tagLog = TagLog()
     private var writers = WriterTable()
+    private var renameLog = RenameLog()
     /// Newest first; the last one's tree is still being changed into what it was.
     private var versions: [VersionRecord] = []
     private var tree: NamespaceTree?
@@ -48,7 +49,7 @@ package struct SnapshotDecoder {
         var state = NamespaceState(
             tree: live, settings: header.settings, nextInode: header.nextInode, lastChange: header.lastChange, history: history,
             isSession: header.isSession)
-        (state.tags, state.tagLog, state.writers) = (tags, tagLog, writers)
+        (state.tags, state.tagLog, state.writers, state.renameLog) = (tags, tagLog, writers, renameLog)
         state.references = references
         state.conflictLog = ConflictLog(records: conflicts, lastID: header.lastConflict)
         let actual = state.namespaceDigest
@@ -81,6 +82,7 @@ package struct SnapshotDecoder {
         case .tags: tags = try reader.value()
         case .tagMove: tagLog.moves.append(try reader.value())
         case .writers: writers = try reader.value()
+        case .renames: renameLog = try reader.value()
         case .version: try version(&reader)
         case .delta: try delta(&reader)
         case .end:

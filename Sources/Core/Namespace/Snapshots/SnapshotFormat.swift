@@ -17,6 +17,7 @@ import Primitives
 /// | 8 | tags | the last revision and the tags; before the end, if the volume has ever had a tag |
 /// | 9 | tag move | one recorded move of a tag, oldest first; before the tags |
 /// | 10 | writers | the last claim and the exclusive writer; before the end, if the volume has ever had one |
+/// | 11 | renames | the latest renames of directories; before the end, if there are any |
 ///
 /// The newest version is written as its difference from the live tree, each older one as its
 /// difference from the next newer: the whole is as large as the live tree and what ever changed.
@@ -31,6 +32,7 @@ enum SnapshotItem: UInt32 {
     case tags = 8
     case tagMove = 9
     case writers = 10
+    case renames = 11
 
     static let magic: UInt32 = 0x4154_4e53
     static let formatVersion: UInt32 = 1
@@ -146,6 +148,10 @@ package struct SnapshotEncoder: Sendable {
             if state.writers.isUsed {
                 writer.write(SnapshotItem.writers.rawValue)
                 writer.write(state.writers)
+            }
+            if !state.renameLog.renames.isEmpty {
+                writer.write(SnapshotItem.renames.rawValue)
+                writer.write(state.renameLog)
             }
             writer.write(SnapshotItem.end.rawValue)
             writer.write(state.namespaceDigest)

@@ -29,6 +29,7 @@ package struct NamespaceState: Sendable {
     package internal(set) var tags = TagTable()
     package internal(set) var tagLog = TagLog()
     package internal(set) var writers = WriterTable()
+    var renameLog = RenameLog()
     /// Versions that sessions stand on, ascending. The owner of this state sets them, and encodes them in its snapshots.
     package private(set) var heldVersions: [VersionID] = []
     /// Of the session whose commit is being applied, newest first. The owner of this state sets them for that one command.

@@ -17,6 +17,18 @@ package struct FileContent: Hashable, Sendable {
 
     package var allocated: UInt64 { extents.reduce(UInt64(inline.count)) { $0 + $1.length } }
 
+    /// Whether `head` is a prefix of it.
+    ///
+    /// It reads no chunk, so equal bytes that were written again into other chunks count as different. An append never does that: it
+    /// leaves the earlier extents and inline bytes as they are. A commit may drop the zeros at the end of inline content.
+    func begins(with head: FileContent) -> Bool {
+        func clipped(_ extents: [Extent]) -> [Extent] { extents.prefix { $0.offset < head.size }.map { $0.clipped(to: 0..<head.size) } }
+        guard head.size <= size, clipped(extents) == clipped(head.extents) else { return false }
+        let own = inline.prefix(Int(clamping: head.size))
+        let shared = min(own.count, head.inline.count)
+        return own[..<shared] == head.inline[..<shared] && (own[shared...] + head.inline[shared...]).allSatisfy { $0 == 0 }
+    }
+
     func validate(_ object: @autoclosure () -> String) throws(NamespaceError) {
         guard inline.count <= NamespaceLimits.inlineBytes else {
             throw NamespaceError(

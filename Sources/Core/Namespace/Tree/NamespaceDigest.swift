@@ -43,6 +43,7 @@ extension NamespaceState {
         if tags.isUsed { writer.write(tags) }
         if !tagLog.moves.isEmpty { writer.write(tagLog.moves) }
         if writers.isUsed { writer.write(writers) }
+        if !renameLog.renames.isEmpty { writer.write(renameLog) }
         return NamespaceDigest(tree: tree.digest, state: SHA256.hash(writer.bytes))
     }
 

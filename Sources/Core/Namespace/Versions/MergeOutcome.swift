@@ -11,13 +11,14 @@ struct MergeOutcome {
     var overlaps: [[UInt8]]
     var filesChanged: UInt64
     var bytesAdded: UInt64
+    var renames: [DirectoryRename] = []
 }
 
 extension NamespaceState {
-    /// Merges `changes` onto the live tree, by the rules of their form.
-    func merging(_ changes: VolumeChanges, _ stamp: Stamp) throws(NamespaceError) -> MergeOutcome {
+    /// Merges `changes` onto the live tree, by the rules of their form. `renames` must be those that have led to that tree.
+    func merging(_ changes: VolumeChanges, _ stamp: Stamp, renames: RenameLog = RenameLog()) throws(NamespaceError) -> MergeOutcome {
         if changes.form == .byPath {
-            var merge = try PathMerge(state: self, changes: changes, stamp: stamp)
+            var merge = try PathMerge(state: self, changes: changes, renames: renames, stamp: stamp)
             return try merge.run()
         }
         var merge = try VolumeMerge(state: self, changes: changes, stamp: stamp)

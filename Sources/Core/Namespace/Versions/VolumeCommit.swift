@@ -76,7 +76,7 @@ extension NamespaceState {
             if let reason = try (withdrawn ?? state).reasonToSetAside(changes, info) {
                 return .committed(try state.setAside(changes, for: reason, info, stamp))
             }
-            let outcome = try (withdrawn ?? state).merging(changes, stamp)
+            let outcome = try (withdrawn ?? state).merging(changes, stamp, renames: state.renameLog)
             if info.flags.contains(.yields), !info.ifUnchanged, outcome.conflicts.contains(where: { !$0.reason.isHarmless }) {
                 return .committed(try state.setAside(changes, for: .outdated, info, stamp))
             }
@@ -90,6 +90,7 @@ extension NamespaceState {
             }
             try outcome.state.requireWithinLimits(since: state)
             state = outcome.state
+            state.renameLog.append(outcome.renames)
             var info = info
             if changes.form == .byPath { info.flags.insert(.byPath) }
             return .committed(state.publish(outcome, info, context))
