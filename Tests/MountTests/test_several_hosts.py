@@ -234,8 +234,10 @@ def test_workers_overwrite_a_partition_in_turns(volume):
     write_partition(workers[0] / "table/day=1", "turn3")
     assert commit(workers[0]) == ()
     write_partition(workers[1] / "table/day=1", "turn4")
-    assert paths(commit(workers[1])) == ["table/day=1/turn2-0.parquet"]
-    assert [(conflict.path, conflict.losing_version) for conflict in listed(volume)] == [("/table/day=1/turn2-0.parquet", None)]
+    assert paths(commit(workers[1])) == ["table/day=1", "table/day=1/turn2-0.parquet"]
+    write_partition(workers[0] / "table/day=1", "turn5")
+    assert paths(commit(workers[0])) == ["table/day=1"]
+    assert [conflict.losing_version for conflict in listed(volume)] == [None, None]
 
 
 def test_workers_overwrite_a_partition_through_the_sdk(volume):

@@ -109,6 +109,15 @@ import Testing
         #expect(try hosts.files() == ["/out/part-b": "b", "/.out.conflict-v1/part-a": "a"])
     }
 
+    @Test func eachOverwriteThatLeavesAnotherWorkersFilesIsReported() throws {
+        var hosts = try Hosts([.mkdir("/day"), .put("/day/old", "old")])
+        #expect(try hosts.commit(0, [.unlink("/day/old"), .put("/day/a1", "a1")]) == [])
+        #expect(try hosts.commit(1, [.unlink("/day/old"), .put("/day/b1", "b1")]) == [.directoryMixed, .removedTwice])
+        #expect(try hosts.commit(0, [.unlink("/day/a1"), .put("/day/a2", "a2")]) == [.directoryMixed])
+        #expect(try hosts.commit(1, [.put("/day/b2", "b2")]) == [])
+        #expect(try hosts.commit(1, [.unlink("/day/b1"), .put("/day/b3", "b3")]) == [])
+    }
+
     @Test func aStaleHostLeavesRenamedBackupsAlone() throws {
         var hosts = try Hosts([.mkdir("/best"), .put("/best/weights", "good"), .put("/model", "good")])
         try hosts.commit(0, [.rename("/model", to: "/model.bak"), .rename("/best", to: "/archive")])

@@ -102,7 +102,12 @@ import Testing
                 return commit.seen.listing(path) == commit.latest.listing(path)
                     && commit.seen.isDirectory(parent) == commit.latest.isDirectory(parent)
             }
-            return !isUntouched || commit.conflicts.isEmpty
+            // A directory whose files were all replaced counts as changed itself.
+            return !isUntouched
+                || commit.conflicts.allSatisfy { conflict in
+                    let path = conflict.path.isEmpty ? "" : "/" + String(decoding: conflict.path, as: UTF8.self)
+                    return conflict.reason == .directoryMixed && commit.result.listing(path) != commit.calls.view.listing(path)
+                }
         }
     }
 

@@ -54,6 +54,7 @@ struct PathMerge {
         dropFiles()
         for (id, place) in displaced { hide(id, beside: place) }
         try dropDirectories()
+        noteMixedDirectories()
         let (directories, objects, redirected) = (directories, objects, redirected)
         state.tree.keepDirectoryTimes(index, in: index.order.map(\.directory)) { directories[$0] ?? objects[$0.rawValue] }
         state.tree.keepSessionTimes(index, stamp, created: { objects[$0.rawValue] }) { id in
@@ -261,6 +262,21 @@ struct PathMerge {
             }
             state.tree.attach(real, at: place, stamp)
             if !keptAbove.contains(real.rawValue) { report.note(.directoryKept, at: directories.stagedPath(of: name)) }
+        }
+    }
+
+    /// A job that overwrites a partition removes the files that it lists, and writes new ones. Its listing was of an earlier version.
+    private mutating func noteMixedDirectories() {
+        for (id, range) in index.order {
+            guard let staged = index.hint(of: id)?.inode, staged.size <= range.count, let real = directories[id],
+                state.tree.inode(real)?.size ?? 0 > staged.size
+            else { continue }
+            let entries = index.changes.entries[range]
+            guard entries.count(where: { $0.new != nil }) == staged.size,
+                entries.contains(where: { $0.old == nil && $0.new?.type == .file && $0.new?.inode.isProvisional == true }),
+                entries.contains(where: { $0.new == nil && $0.old.map { $0.type == .file && !index.isNamed($0.inode) } == true })
+            else { continue }
+            report.note(.directoryMixed, at: directories.stagedPlace(of: id).map(directories.stagedPath(of:)) ?? [])
         }
     }
 

@@ -45,11 +45,15 @@ package enum ConflictReason: UInt32, Sendable, Hashable, CaseIterable {
     case touchedAfterEdit = 20
     /// As `directoryMoved`, to a name that begins with a dot.
     case directoryHidden = 21
+    /// The later commit replaced all files that it saw in a directory with new ones; those that the earlier had added stay.
+    case directoryMixed = 22
 
     var setsAside: Bool { self == .outdated || self == .fenced }
 
     /// Whether the later commit has left the earlier one's files and names as they were.
-    var isHarmless: Bool { [.removedTwice, .notRenamed, .attributesDiffer, .attributesDropped, .touchedAfterEdit].contains(self) }
+    var isHarmless: Bool {
+        [.removedTwice, .notRenamed, .attributesDiffer, .attributesDropped, .touchedAfterEdit, .directoryMixed].contains(self)
+    }
 
     package var sentence: String {
         switch self {
@@ -65,9 +69,10 @@ package enum ConflictReason: UInt32, Sendable, Hashable, CaseIterable {
         case .removedAfterRename: "removed under its old name; kept under the new name from another commit"
         case .directoryMoved: "both commits used this name; the earlier one's directory is now beside it, as NAME.conflict-vN"
         case .directoryHidden: "both commits used this name; the earlier one's directory is now beside it, as .NAME.conflict-vN"
+        case .directoryMixed: "its files were replaced, but those that another commit had added are still there"
         case .removedTwice: "not removed because another commit had already removed or renamed it"
         case .notRenamed: "not renamed because another commit had already removed or renamed it"
-        case .directoryFollowed: "renamed by another commit; the added entries are under its new name"
+        case .directoryFollowed: "renamed by another commit; what was written into it is under its new name"
         case .attributesDiffer: "created by both commits with different owners or permissions; the earlier ones stay"
         case .linksDiffer: "changed after another commit changed its hard links; its names may now differ in content"
         case .attributesDropped: "attributes not set because another commit removed or renamed it"

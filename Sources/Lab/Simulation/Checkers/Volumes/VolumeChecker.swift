@@ -215,7 +215,11 @@ struct VolumeChecker {
             if !isKept { fault("c\(commit.number) \(tell(loss)), and tells of no version that has it") }
         }
         let names = Set(base.names).union(head.names).union(merge.files.names).union(commit.writes.map(\.file)).sorted()
-        for path in conflicts.map(\.path) {
+        // A commit that replaces every file that it saw is told of the files that others have added.
+        let isMixed =
+            merge.session.names.allSatisfy { merge.session[$0]?.identity != base[$0]?.identity }
+            && merge.files.names.count > merge.session.names.count
+        for path in conflicts.map(\.path) where !isMixed || path != Client.path(0).parent {
             let isRight = names.contains { name in
                 Client.path(name) == path && merge.mayTell(name) { model.isTouched($0, after: commit.base) }
             }
