@@ -192,6 +192,18 @@ def test_a_stale_mount_leaves_what_another_host_has_set_aside(volume):
     assert paths(listed(volume)) == paths(conflicts)
 
 
+def test_a_rewrite_with_the_same_bytes_wins_and_a_touch_does_not(volume):
+    volume.put({"latest": b"a", "touched": b"a"})
+    first, second = mount_ranks(volume, 2)
+    for name in ("latest", "touched"):
+        (first / name).write_bytes(b"b")
+    commit(first)
+    (second / "latest").write_bytes(b"a")
+    (second / "touched").touch()
+    assert paths(commit(second)) == ["latest", "touched"]
+    assert volume.published() == {"latest": b"a", "touched": b"b"}
+
+
 def write_partition(directory, worker, **options):
     """Replaces the files of a directory, as a job that overwrites a partition does."""
     table = pa.table({"worker": [worker] * ROWS})

@@ -127,6 +127,13 @@ import Testing
         #expect(try hosts.files() == ["/model": "second", "/model.bak": "good", "/archive/weights": "good"])
     }
 
+    @Test func writingTheSameBytesAgainWins() throws {
+        var hosts = try Hosts([.put("/latest", "a")])
+        try hosts.commit(1, [.write("/latest", "b")])
+        #expect(try hosts.commit(0, [.write("/latest", "a")]) == [.bothEdited])
+        #expect(try hosts.files() == ["/latest": "a"])
+    }
+
     @Test func equalContentIsNoConflictAndKeepsNoVersion() throws {
         var hosts = try Hosts(versionsKept: 1)
         for step in 1...3 {

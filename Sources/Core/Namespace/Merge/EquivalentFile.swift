@@ -70,6 +70,11 @@ extension VolumeChanges {
                 equivalents.append(found)
                 continue
             }
+            // touch(1) sets both times, and a write only one. Writing the bytes that it saw is an edit, which wins like any other.
+            if change.inode.type == .file, change.unchanged.isSuperset(of: [.content, .accessed]), !change.unchanged.contains(.modified) {
+                inodes[position].unchanged.remove(.content)
+                inodes[position].content = staged.content(of: change.id, change.inode)
+            }
             if base.names(of: change.id).contains(where: { latest.entry(atPathOf: $0, in: base)?.type == change.inode.type }) { continue }
             inodes[position].xattrs = staged.xattrs(of: change.id)
             if change.inode.hasContent { inodes[position].content = staged.content(of: change.id, change.inode) }
