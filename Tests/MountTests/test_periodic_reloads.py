@@ -106,6 +106,14 @@ def test_a_mount_whose_changes_were_set_aside_stays_fenced(cluster, volume, capf
     assert refusal.value.errno == errno.EROFS
 
 
+def test_a_new_log_that_stays_empty_does_not_prevent_a_reload(volume):
+    point = volume.mount(*RELOADING, *EVERY_SECOND)
+    with open(point / "log", "ab"):
+        volume.put({"other": b""})
+        wait_for((point / "other").exists, 60)
+    assert volume.published() == {"log": b"", "other": b""}
+
+
 @pytest.mark.long
 def test_logs_that_are_never_synced_delay_a_reload_but_do_not_prevent_it(volume):
     point = volume.mount(*RELOADING, *EVERY_SECOND)

@@ -15,7 +15,8 @@ struct UnsyncedFiles {
 
     /// By node: `Node.changedHere` after its last sync from here, and when it was first seen changed since.
     private var files: [UInt64: (synced: UInt64?, since: ContinuousClock.Instant?)] = [:]
-    private var writable: Set<UInt64> = []
+    /// When each file was first seen open for writing.
+    private var writable: [UInt64: ContinuousClock.Instant] = [:]
     /// The files that have been synced from here, and so published unfinished, since they were opened.
     private var logs: Set<UInt64> = []
 
@@ -31,8 +32,10 @@ struct UnsyncedFiles {
         let changed: [UInt64: ContinuousClock.Instant] = files.compactMapValues { $0.since }
         var due = Set(changed.filter { now - $0.value >= Self.age }.keys)
         if aligns, !due.isEmpty { due.formUnion(logs.intersection(changed.keys)) }
-        let lasting = writable.intersection(table.opens.written)
-        writable = table.opens.written
+        let lasting = table.opens.written.intersection(writable.keys)
+        writable = Dictionary(uniqueKeysWithValues: table.opens.written.map { ($0, writable[$0] ?? now) })
+        // A new log that is still empty is a staged change too.
+        if aligns { due.formUnion(writable.filter { !written.contains($0.key) && now - $0.value >= Self.age }.keys) }
         return Plan(due: due.sorted(), lasting: lasting, leavesChanges: !lasting.intersection(changed.keys).isSubset(of: due))
     }
 
