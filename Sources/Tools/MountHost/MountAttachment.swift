@@ -77,6 +77,9 @@ extension MountRun {
         } catch {
             var failure = CommandFailure(error, "mount")
             failure.object = settings.source
+            if settings.takesOver, [.timedOut, .unavailable].contains(error.code) {
+                failure.hint = "the former writer may be read-only already; repeat this command, and see `atoll status` if it fails again"
+            }
             throw failure
         }
     }

@@ -78,7 +78,8 @@ extension MountRun {
         where journal.filesystem == filesystem.description && journal.mountPoint != point.path && !LocalFiles.exists(journal.mountPoint) {
             Terminal.error(
                 "warning: an earlier mount of \(Terminal.escaped(journal.source)) has left uncommitted changes; "
-                    + "`atoll unmount \(Terminal.escaped(journal.mountPoint))` publishes them")
+                    + "`atoll unmount \(Terminal.escaped(journal.mountPoint))` publishes them, or sets them aside if others have written since"
+            )
         }
     }
 

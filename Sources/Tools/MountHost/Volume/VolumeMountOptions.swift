@@ -39,7 +39,9 @@ package struct VolumeMountOptions: Sendable {
     /// Sets an option that is written as `NAME` or `NAME=VALUE`. Returns what is wrong with it.
     package mutating func add(_ word: String) -> String? {
         let key = String(word.prefix(while: { $0 != "=" }))
-        guard let name = Name(rawValue: key) else { return "unknown option '\(key)'" }
+        guard let name = Name(rawValue: key) else {
+            return "unknown option '\(key)'; a volume's options are \(Name.allCases.map(\.rawValue).joined(separator: ", "))"
+        }
         let text = key == word ? "true" : String(word.dropFirst(key.count + 1))
         guard let value = name.parse(text) else { return "\(key) takes \(name.expectedValue)" }
         values[name] = value

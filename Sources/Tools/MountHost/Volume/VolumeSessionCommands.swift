@@ -80,6 +80,13 @@ package enum VolumeSessionCommands {
     }
 
     package static func reload(_ name: String, _ target: ClientTarget, mode: ReloadMode, discard: Bool, json: Bool) async throws {
+        do { try await performReload(name, target, mode: mode, discard: discard, json: json) } catch var failure as CommandFailure {
+            failure.hint = failure.hint.replacing("reload with discard", with: "reload with --discard")
+            throw failure
+        }
+    }
+
+    private static func performReload(_ name: String, _ target: ClientTarget, mode: ReloadMode, discard: Bool, json: Bool) async throws {
         if try await showFromMount(name, .reload(mode, discard: discard), "volume reload", target, json) { return }
         let mount = try MountedVolume(name, "volume reload")?.settled("volume reload")
         let verb = FilesystemVerb(kind: .volume, verb: "reload", target: try mount?.target(target, "volume reload") ?? target)

@@ -43,7 +43,7 @@ extension VolumeCommitter {
         volumes.takeovers[session.group] = watch
         let isSilent = watch.since + WriterLease.takeoverWait <= node.now
         if isSilent || lease.holder == nil || lease.handover != nil && lease.handover != .committing {
-            let takeover = Takeover(former: former.name, version: state.version, gap: gap(after: lease))
+            let takeover = Takeover(former: former.name, version: state.version, gap: gap(after: lease, node))
             return .lease(claim: former.claim, .succeed(nonce: nonce, name: name, takeover))
         }
         // The request runs again within a second. A timeout would leave the outcome unknown.
@@ -56,10 +56,10 @@ extension VolumeCommitter {
     }
 
     /// What the takeover reports unless the holder has committed.
-    private static func gap(after lease: WriterLease) -> String {
+    private static func gap(after lease: WriterLease, _ node: NodeServices) -> String {
         guard let holder = lease.holder else { return "it held no lease, as a mount of an older version does not" }
-        if case .failed(let cause)? = lease.handover { return "its node \(holder.node) could not commit them: \(cause)" }
-        return "its node \(holder.node) is unreachable or has restarted"
+        if case .failed(let cause)? = lease.handover { return "its node \(node.nodeName(holder.node)) could not commit them: \(cause)" }
+        return "its node \(node.nodeName(holder.node)) is unreachable or has restarted"
     }
 
     // MARK: The holder's node
