@@ -18,7 +18,7 @@ import Testing
         }
 
         mutating func stage(_ host: Int, _ calls: [PathCall]) throws {
-            time += 1
+            time += 1_000_000_000
             for call in calls { try sessions[host].staged.perform(call, at: time) }
         }
 
@@ -93,6 +93,13 @@ import Testing
         try hosts.commit(0, [.mkdir("/tmp"), .rename("/tmp", to: "/step")])
         #expect(try hosts.commit(1) == losses + [.directoryFollowed])
         #expect(try hosts.files() == ["/step/1": content])
+    }
+
+    @Test func aRenameThatTakesAlongTheNextStepsShardIsReported() throws {
+        var hosts = try Hosts([.mkdir("/tmp"), .put("/tmp/1", "step 1")])
+        try hosts.stage(0, [.rename("/tmp", to: "/step-1")])
+        try hosts.commit(1, [.write("/tmp/1", "step 2")])
+        #expect(try hosts.commit(0) == [.writtenAfterRename])
     }
 
     @Test func aWriteAfterTheRenameLeavesTheRenamedDirectoryAlone() throws {

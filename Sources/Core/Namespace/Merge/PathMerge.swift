@@ -60,8 +60,12 @@ struct PathMerge {
         state.tree.keepSessionTimes(index, stamp, created: { objects[$0.rawValue] }) { id in
             directories.basePlace(of: id) == nil ? !redirected.contains(id.rawValue) : directories[id] == id
         }
+        let renames = directoryRenames()
+        for rename in index.before.renamesWithLaterWrites(renames) {
+            report.note(.writtenAfterRename, at: state.tree.names(of: rename.id).first.flatMap(state.tree.path(of:)) ?? [])
+        }
         var outcome = report.outcome(state)
-        outcome.renames = directoryRenames()
+        outcome.renames = renames
         return outcome
     }
 

@@ -30,6 +30,31 @@ struct RenameLog: Hashable, Sendable {
     }
 }
 
+extension NamespaceTree {
+    private static let examinedEntriesMax = 10_000
+    /// A rank's last write comes just before the rename, so the clocks need a margin.
+    private static let clockMarginNanoseconds: Int64 = 100_000_000
+
+    /// The renames whose directories have a file that was written after them. Its writer still saw the old name, and meant a directory of
+    /// that name, such as the next step's. The search is bounded, because a rename must not cost as much as its tree.
+    func renamesWithLaterWrites(_ renames: [DirectoryRename]) -> [DirectoryRename] {
+        var budget = Self.examinedEntriesMax
+        return renames.filter { rename in
+            var pending = [rename.id]
+            while budget > 0, let directory = pending.popLast() {
+                for entry in (try? readDirectory(directory, limit: budget).entries) ?? [] {
+                    budget -= 1
+                    if entry.type == .directory { pending.append(entry.inode) }
+                    guard entry.type == .file, let file = inode(entry.inode) else { continue }
+                    let written = min(file.modified, file.changed)
+                    if written > rename.time, written.nanoseconds &- rename.time.nanoseconds > Self.clockMarginNanoseconds { return true }
+                }
+            }
+            return false
+        }
+    }
+}
+
 extension DirectoryRename: XDRCodable {
     func encode(to writer: inout XDRWriter) {
         writer.write(place)

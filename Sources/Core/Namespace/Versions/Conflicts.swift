@@ -47,6 +47,8 @@ package enum ConflictReason: UInt32, Sendable, Hashable, CaseIterable {
     case directoryHidden = 21
     /// The later commit replaced all files that it saw in a directory with new ones; those that the earlier had added stay.
     case directoryMixed = 22
+    /// The later commit renamed a directory, and has taken along files that the earlier wrote into it after that rename.
+    case writtenAfterRename = 23
 
     var setsAside: Bool { self == .outdated || self == .fenced }
 
@@ -70,6 +72,7 @@ package enum ConflictReason: UInt32, Sendable, Hashable, CaseIterable {
         case .directoryMoved: "both commits used this name; the earlier one's directory is now beside it, as NAME.conflict-vN"
         case .directoryHidden: "both commits used this name; the earlier one's directory is now beside it, as .NAME.conflict-vN"
         case .directoryMixed: "its files were replaced, but those that another commit had added are still there"
+        case .writtenAfterRename: "has files that another commit wrote under its old name after it was renamed"
         case .removedTwice: "not removed because another commit had already removed or renamed it"
         case .notRenamed: "not renamed because another commit had already removed or renamed it"
         case .directoryFollowed: "renamed by another commit; what was written into it is under its new name"
