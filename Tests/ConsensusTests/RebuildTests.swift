@@ -25,6 +25,15 @@ import Testing
         #expect((rebuild(replica(1, of: 1...3, committed: (10, 2)), lagging) != nil) == isRebuilt)
     }
 
+    /// The group has moved to a node that is now lost, while the first replica was down.
+    @Test(arguments: [(10, false), (11, true)] as [(UInt64, Bool)])
+    func aDeletedVoterCountsOnlyForALogThatReachesItsOwn(end: UInt64, isRebuilt: Bool) {
+        var tombstone = HardState(term: 4)
+        tombstone.floor = ReplicaPosition.Mark(index: end, term: 2)
+        let deleted = (node: NodeID(2), position: ReplicaPosition(tombstone: tombstone))
+        #expect((rebuild(replica(1, of: 1...3, committed: (10, 2)), deleted) != nil) == isRebuilt)
+    }
+
     @Test func theLongestLogIsTheSource() throws {
         let order = try #require(rebuild(replica(1, committed: (8, 2), tail: [(12, 2)]), replica(2, committed: (10, 2))))
         #expect(order == GroupRebuild(source: NodeID(1), last: .init(index: 12, term: 2), term: 7, learners: [NodeID(2)]))

@@ -26,9 +26,10 @@ package struct ReplicaPosition: Hashable, Sendable {
         (self.term, self.configuration, self.mayCampaign, self.committed, self.tail) = (term, configuration, mayCampaign, committed, tail)
     }
 
-    /// The position of a deleted replica, which has only a term.
+    /// The position of a deleted replica, which has only a term, and the floor with which it would vote if it returned.
     package init(tombstone: HardState) {
         self.init(term: tombstone.term, configuration: .empty, mayCampaign: false, committed: Mark(index: 0, term: 0), tail: [])
+        floor = tombstone.floor.map { ElectionFloor(inherited: $0) }
     }
 
     package var last: Mark { tail.last ?? committed }
