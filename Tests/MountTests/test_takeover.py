@@ -237,7 +237,9 @@ def test_a_standby_has_every_row_that_sqlite_acknowledged(cluster, volume, tmp_p
         process.kill()
         process.wait()
     said, report = take_over(volume, tmp_path / "standby")
-    assert "took over from db-1" in said and "warning" not in said
+    # Both mounts share this machine, so the standby may also warn of the dead one's journal.
+    lines = [line for line in said.splitlines() if "earlier mount" not in line]
+    assert lines == ["took over from db-1, with everything that it had synced"]
     assert report["from"] == "db-1" and report["complete"]
     with contextlib.closing(database), pytest.raises(sqlite3.OperationalError):
         database.execute("insert into t values(20)")
