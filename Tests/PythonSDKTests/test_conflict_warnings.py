@@ -1,4 +1,4 @@
-"""Each commit with conflicts gives one ConflictWarning, whoever made it."""
+"""Each commit with conflicts gives one ConflictWarning, including background commits."""
 
 import io
 import warnings

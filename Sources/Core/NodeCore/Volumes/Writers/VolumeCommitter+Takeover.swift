@@ -3,7 +3,7 @@ import FileAPI
 import Namespace
 import Primitives
 
-/// A takeover that this node waits for. It outlasts the request, so that a repeated request does not wait anew.
+/// A takeover that this node waits for. It outlasts the request, so that a repeated request does not restart the wait.
 struct TakeoverWatch {
     let claim: UInt64
     /// The revoked lease, and when this node first saw it in that state.

@@ -215,7 +215,7 @@ struct VolumeChecker {
             if !isKept { fault("c\(commit.number) \(tell(loss)), and tells of no version that has it") }
         }
         let names = Set(base.names).union(head.names).union(merge.files.names).union(commit.writes.map(\.file)).sorted()
-        // A commit that replaces every file that it saw is told of the files that others have added.
+        // A commit that replaces every file that it saw gets a conflict if files that others have added remain.
         let isMixed =
             merge.session.names.allSatisfy { merge.session[$0]?.identity != base[$0]?.identity }
             && merge.files.names.count > merge.session.names.count
