@@ -29,7 +29,7 @@ def main() -> None:
                 prose = markdown_text.parse(page.read_text(encoding="utf-8")).prose
             except ValueError as error:
                 parser.error(f"cannot count the words of {page}: {error}")
-            counts.append((sum(len(line.split()) for line in prose), page))
+            counts.append((sum(len(line.split()) for line in prose if not line.lstrip().startswith("<!--")), page))
     total = sum(words for words, _ in counts)
     print(f"start page, concepts, guides and reference: {total:,} of {WORD_LIMIT:,} words")
     if total > WORD_LIMIT:

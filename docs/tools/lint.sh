@@ -8,4 +8,4 @@ cd "$(dirname "$0")"
 "$tools/venv/bin/ruff" check --no-cache .
 "$tools/venv/bin/ruff" format --no-cache --diff .
 "$tools/venv/bin/mypy" --strict --cache-dir "$tools/mypy-cache" .
-shellcheck ./*.sh
+shellcheck ./*.sh setup/*.sh

@@ -3,8 +3,8 @@
 
 Each `python` block is a program of its own, run by the shell's current `python3`.
 
-A block directly preceded by the line `<!-- not run -->` is skipped. However the run ends, mounts below the directory are
-unmounted and clusters in it are stopped.
+A `text` block is the output of the block before it, and must have the shape of what that printed. docs/contributing.md lists the
+directives. However the run ends, mounts below the directory are unmounted and clusters in it are stopped.
 """
 
 import argparse
@@ -12,7 +12,6 @@ import contextlib
 import ctypes
 import os
 import re
-import shlex
 import shutil
 import signal
 import subprocess
@@ -22,8 +21,11 @@ from pathlib import Path
 from types import FrameType
 
 import markdown_text
+import page_script
+from terminal import Terminal
 
-SKIP = "<!-- not run -->"
+# What the pages call the working directory.
+SHOWN_DIRECTORY = "/home/user"
 CHECKOUT_FOLDERS = ("deploy", "docs", "Sources/PythonSDK")
 RELEASE_PROGRAM = ".build/release/release/atoll"
 CLEANUP_STEP_SECONDS = 60
@@ -42,13 +44,6 @@ umount "$1"
 """
 
 
-def command_for(block: markdown_text.Block) -> str:
-    if block.language == "sh":
-        return block.code
-    program = f"example_{block.line}.py"
-    return f"printf '%s\\n' {shlex.quote(block.code)} > {program}\npython3 {program}"
-
-
 def copy_checkout(checkout: Path, work: Path, atoll: Path) -> None:
     """Makes `work` resemble the checkout after `make release`. Copies it, so that the page cannot change the original."""
     for name in CHECKOUT_FOLDERS:
@@ -61,19 +56,6 @@ def variables_for_venv(venv: Path, path: str, cache: Path) -> dict[str, str]:
     """Activates `venv`. Images only look their packages up, so workers use those of `venv`; `cache` keeps such images from the user's."""
     search = f"{venv.resolve() / 'bin'}{os.pathsep}{path}"
     return {"PATH": search, "PIP_DRY_RUN": "1", "PIP_NO_DEPS": "1", "XDG_CACHE_HOME": str(cache)}
-
-
-def script_for(page: Path, finished: Path) -> str:
-    """Returns the page's commands. They create `finished` last, so that an early `exit 0` is noticed."""
-    blocks = markdown_text.parse(page.read_text(encoding="utf-8")).blocks
-    runnable = [block for block in blocks if block.language in ("sh", "python") and block.preceding_line != SKIP]
-    if not runnable:
-        raise ValueError("no `sh` or `python` block to run")
-    lines = ["set -e"]
-    for block in runnable:
-        # `set -e` ignores a failure on the left of `&&`; the status of a block's last command is checked regardless.
-        lines += [f"printf '\\n== %s\\n' {shlex.quote(f'{page}:{block.line}')}", command_for(block), "(exit $?)"]
-    return "\n".join([*lines, f": > {shlex.quote(str(finished))}", ""])
 
 
 def hand_to_nobody(folder: Path) -> dict[str, str]:
@@ -122,9 +104,18 @@ def clean_up(folder: Path, environment: dict[str, str], as_user: tuple[str, ...]
     return clean
 
 
-def run_shell(command: list[str], work: Path, environment: dict[str, str], seconds: float) -> str | None:
+def run_shell(command: list[str], work: Path, environment: dict[str, str], terminal: Terminal, seconds: float) -> str | None:
     """Returns why the script failed. Ends the shell's whole process group, background jobs included."""
-    shell = subprocess.Popen(command, cwd=work, env=environment, stdin=subprocess.DEVNULL, start_new_session=True)
+    shell = subprocess.Popen(
+        command,
+        cwd=work,
+        env=environment,
+        stdin=subprocess.DEVNULL,
+        stdout=terminal.device,
+        stderr=terminal.device,
+        pass_fds=[terminal.answers],
+        start_new_session=True,
+    )
     try:
         status = shell.wait(seconds)
     except subprocess.TimeoutExpired:
@@ -135,6 +126,7 @@ def run_shell(command: list[str], work: Path, environment: dict[str, str], secon
         # A process blocked on a mount may end only when that is unmounted.
         with contextlib.suppress(subprocess.TimeoutExpired):
             shell.wait(5)
+        terminal.close()
     return f"the last block shown failed with status {status}" if status else None
 
 
@@ -150,6 +142,7 @@ def main() -> int:
     parser.add_argument("--venv", type=Path, help="put this virtual environment and `atoll` on PATH; Python images install nothing")
     parser.add_argument("--timeout", type=float, default=300, metavar="SECONDS", help="limit for all blocks together (default: 300)")
     parser.add_argument("--unprivileged", action="store_true", help=f"if started by root, run the page as user {NOBODY}")
+    parser.add_argument("--update", action="store_true", help="replace the page's output where it differs from what was printed")
     arguments = parser.parse_args()
     if not (arguments.atoll.is_file() and os.access(arguments.atoll, os.X_OK)):
         parser.error(f"{arguments.atoll} is not an executable file")
@@ -162,7 +155,7 @@ def main() -> int:
     # The page must not reach a cluster that the caller's environment selects.
     environment = {name: value for name, value in os.environ.items() if not name.startswith("ATOLL_")}
     # The Python SDK starts its own cluster below XDG_DATA_HOME, where the cleanup must find it.
-    environment |= {"TMPDIR": str(folder / "tmp"), "XDG_DATA_HOME": str(folder / "share")}
+    environment |= {"TMPDIR": str(folder / "tmp"), "XDG_DATA_HOME": str(folder / "share"), "TERM": "xterm", "PAGER": "cat"}
     if arguments.venv:
         environment |= variables_for_venv(arguments.venv, environment.get("PATH", os.defpath), folder / "cache")
     with_atoll = {"PATH": f"{folder / 'bin'}{os.pathsep}{environment.get('PATH', os.defpath)}"}
@@ -178,14 +171,23 @@ def main() -> int:
             program.symlink_to(arguments.atoll.resolve())
         if arguments.checkout:
             copy_checkout(arguments.checkout, folder / "work", program.resolve())
-        (folder / "page.sh").write_text(script_for(arguments.page, folder / "finished"), encoding="utf-8")
+        steps = page_script.steps_of(markdown_text.parse(arguments.page.read_text(encoding="utf-8")))
+        shown_as = {str(folder / "work"): SHOWN_DIRECTORY, str(folder / "share"): f"{SHOWN_DIRECTORY}/.local/share", str(folder): ""}
+        comparison = page_script.Comparison(steps, shown_as)
+        terminal = Terminal(comparison.accept)
+        script = page_script.script_for(arguments.page, steps, terminal.answers, folder / "finished")
+        (folder / "page.sh").write_text(script, encoding="utf-8")
+        environment["SETUP"] = str(shutil.copytree(Path(__file__).with_name("setup"), folder / "setup"))
         if as_user:
             environment |= hand_to_nobody(folder)
         shell = [*as_user, "bash", str(folder / "page.sh")]
         finds_build = arguments.checkout and not arguments.venv
-        failure = run_shell(shell, folder / "work", environment if finds_build else environment | with_atoll, arguments.timeout)
+        failure = run_shell(shell, folder / "work", environment if finds_build else environment | with_atoll, terminal, arguments.timeout)
         if failure is None and not (folder / "finished").exists():
             failure = "the shell exited before the last block"
+        if arguments.update:
+            comparison.update(arguments.page)
+        failure = failure or comparison.failure()
     except (OSError, ValueError, subprocess.CalledProcessError) as error:
         failure = str(error)
     finally:

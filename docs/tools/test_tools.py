@@ -9,6 +9,7 @@ import unittest
 from pathlib import Path
 
 import cli_reference
+import output_shape
 import run_start
 
 
@@ -103,7 +104,7 @@ class StartTests(ToolTest):
         return (self.root / "calls").read_text(encoding="utf-8").split()
 
     def test_blocks_share_a_shell_and_some_are_skipped(self) -> None:
-        page = '```sh\nx=up\ntest -z "$(ls -A)"\n```\n<!-- not run -->\n```sh\nfalse\n```\n```text\nfalse\n```\n```sh\natoll $x\n```'
+        page = '```sh\nx=up\ntest -z "$(ls -A)"\n```\n<!-- not run -->\n```sh\nfalse\n```\n```ini\nfalse\n```\n```sh\natoll $x\n```'
         self.run_page(0, "all blocks ran", page)
         self.assertEqual(self.calls(), ["up"])
 
@@ -161,6 +162,49 @@ class StartTests(ToolTest):
         self.run_page(1, "status 1", "```sh\nfalse && true\n```\n```sh\ntrue\n```")
         self.run_page(1, "before the last block", "```sh\nexit 0\n```")
         self.run_page(1, "no `sh` or `python` block", "# Empty")
+
+
+class OutputTests(ToolTest):
+    def run_page(self, status: int, message: str, page: str, *arguments: str) -> None:
+        self.stub("")
+        self.write("docs/start.md", page)
+        self.expect(status, message, "run_start.py", "atoll", *arguments)
+
+    def test_quantities_identifiers_and_spacing_may_differ(self) -> None:
+        shown = "Name  Size  Id\nv2  1.5 MiB  3f1ecfda\n…\ntook 3 ms …"
+        self.assertIsNone(output_shape.difference(shown, "Name Size Id\n\nv10 12 B abcdef0\nx\ny\ntook 1.2 s in all\n"))
+
+    def test_other_words_and_lines_may_not(self) -> None:
+        for printed in ("Name Bytes\na 1", "Name Size", "Name Size\na 1\nb 2", "a 1\nName Size", "Name Size\na none", ""):
+            self.assertIsNotNone(output_shape.difference("Name Size\na 1", printed), printed)
+        self.assertIsNotNone(output_shape.difference("…", "anything"))
+
+    def test_stale_output_fails_until_it_is_updated(self) -> None:
+        page = '```sh\ntest -t 1\nprintf "1%%\\rwrote $PWD/f\\n"; echo late >&2\n```\nIt prints:\n```text\nread\n```\n'
+        self.run_page(1, "the output at line 6 differs", page)
+        self.run_page(0, "all blocks ran", page, "--update")
+        updated = (self.root / "docs/start.md").read_text()
+        self.assertEqual(updated, page.replace("read\n", "wrote /home/user/f\nlate\n"))
+        self.run_page(0, "all blocks ran", updated)
+
+    def test_output_that_no_block_prints_fails(self) -> None:
+        self.run_page(1, "belongs to no block", "```sh\ntrue\n```\n<!-- not run -->\n```sh\necho a\n```\n```text\na\n```")
+
+    def test_directives(self) -> None:
+        hidden = "<!-- run: touch count -->\n<!-- file: a.yaml -->\n```yaml\nkey: value\n```\n"
+        failing = "<!-- exit 3 -->\n```sh\ncat a.yaml; (exit 3)\n```\n```text\nkey: value\n```\n"
+        repeated = "<!-- repeat -->\n```sh\nprintf x >>count; cat count\n```\n```text\nxx\n```\n"
+        self.run_page(0, "all blocks ran", hidden + failing + repeated)
+        self.run_page(1, "status 1", "<!-- exit 3 -->\n```sh\ntrue\n```")
+        self.run_page(1, "is not a directive", "<!-- repaet -->\n```sh\ntrue\n```")
+
+    def test_every_guide_must_show_output(self) -> None:
+        self.stub("")
+        for name in ("README.md", "docs/start.md", "docs/guides/a.md"):
+            self.write(name, "```sh\necho a\n```\n```text\na\n```")
+        self.expect(0, "docs/guides/a.md: all blocks ran", "check_pages.py", "atoll")
+        self.write("docs/guides/b.md", "```sh\necho a\n```")
+        self.expect(1, "docs/guides/b.md: it shows the output of no command", "check_pages.py", "atoll")
 
 
 class ReferenceTests(ToolTest):
