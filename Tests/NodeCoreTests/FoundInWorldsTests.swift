@@ -113,6 +113,40 @@ import Testing
         #expect(holders().count >= 2, "acknowledged with content in one region")
     }
 
+    /// Swarm 71189. A commit's proposal is resent during a partition until the holders have swept its chunk. The mutant relies on the old
+    /// copies, which shows that this history reaches the fault.
+    @Test(arguments: [false, true]) func copiesThatWereSweptWhileAProposalWasResentAreMadeAgain(isMutant: Bool) throws {
+        let cluster = try cluster {
+            $0.garbage.grace = .seconds(8)
+            $0.upkeep.interval = .seconds(2)
+            if isMutant { $0.mutant = .copiesTakenForFresh }
+        }
+        let volume = try cluster.create(.volume, "v", region: "us", on: 0)
+        cluster.run(for: .seconds(10))
+        let session = try cluster.open(volume, on: 2)
+        let content = ClusterDriver.bytes(9_000, seed: 1)
+        let chunk = SHA256.hash(content)
+        func holders() -> [Int] { cluster.hosts.indices.filter { cluster.hosts[$0].chunks[chunk] != nil } }
+        try cluster.put(content, as: "f", session, on: 2)
+        cluster.stalls = { node, message in
+            if case .expiringCall(_, .propose, _, _) = message { node == 2 } else { false }
+        }
+        let end = cluster.now + .seconds(120)
+        let commit = cluster.begin(on: 2) { .operation($0, session, .commit(CommitOptions()), payload: nil, deadline: end) }
+        try #require(cluster.run(for: .seconds(5)) { !cluster.stalled.isEmpty })
+        cluster.stalls = { _, _ in false }
+        cluster.cut = { $0 == 2 || $1 == 2 }
+        try #require(cluster.run(for: .seconds(40)) { holders() == [2] }, "nothing was swept")
+        cluster.cut = { _, _ in false }
+        guard case .outcome(let outcome, _)? = cluster.wait(commit, on: 2, limit: .seconds(100)), case .receipt(let receipt) = outcome.value
+        else {
+            Issue.record("the commit failed")
+            return
+        }
+        #expect(receipt.version == VersionID(1))
+        #expect((holders().count >= 2) != isMutant)
+    }
+
     /// `collection` 1, swarm 5299. A leader is lost with a client of its own, whose lock is in the log: the next leader has not applied that
     /// when it is elected, and gives the lock a lease all the same, which ends.
     @Test func aLockThatTheNextLeaderHadNotAppliedEndsWithItsHolder() throws {

@@ -9,6 +9,9 @@ package struct GarbageSettings: Hashable, Sendable {
     /// over fewer ranges each; a pass that would exceed it ends without sweeping.
     package var maximumMarks = 8 << 20
     package init() {}
+
+    /// A command that names a chunk must enter the log within this time of the chunk's last touch. The rest of the grace is for its commit.
+    package var trustedFor: Duration { grace * 3 / 4 }
 }
 
 /// Decides which stored chunks nobody can need any more: mark and sweep, in passes over part of the

@@ -21,6 +21,9 @@ struct OutgoingCall {
     let body: Body
     let token: WaitToken
     let deadline: Instant
+    /// A leader must not append the change from then on. It is earlier than `deadline` for a proposal that names new chunks, whose copies
+    /// may be collected afterwards. If the call is due again by then, its step ends with `.done`, and its outcome is unknown.
+    let appendBy: Instant
     /// Only this node is asked, whoever leads.
     let fixed: NodeID?
     /// The answer is to tell where its time went.
@@ -45,11 +48,11 @@ struct OutgoingCall {
         }
     }
 
-    /// The deadline on the wall clock of `node`. That clock is assumed to show `civil` now, unless the node has reported its time.
+    /// `appendBy` on the wall clock of `node`. That clock is assumed to show `civil` now, unless the node has reported its time.
     func expiry(at node: NodeID, now: Instant, civil: WallTime) -> WallTime {
         let (time, at) = if let peerClock, peerClock.node == node { (peerClock.time, peerClock.at) } else { (civil, now) }
         // A peer's time is not trusted to be in range.
-        return WallTime(nanoseconds: time.nanoseconds &+ (deadline - at).inNanoseconds)
+        return WallTime(nanoseconds: time.nanoseconds &+ (appendBy - at).inNanoseconds)
     }
 
     /// It may be answered after some seconds and nothing is amiss.

@@ -1,4 +1,5 @@
 import Catalog
+import FileAPI
 import Membership
 import Namespace
 import Placement
@@ -130,6 +131,13 @@ struct ContentMover {
         return placed.contains { id in pusher.placements[id].map { !isCurrent($0, within: pinInterval(node) * 2, node) } ?? false }
     }
 
+    /// The time by which a command that names these chunks must be in the log, because nothing else keeps them on their holders.
+    func appendDeadline(for placed: [UInt64], _ node: NodeServices) -> Instant? {
+        guard node.settings.mutant != .copiesTakenForFresh else { return nil }
+        // The age of a forgotten placement is unknown.
+        return placed.map { id in pusher.placements.with(id) { $0.started + node.settings.garbage.trustedFor } ?? node.now }.min()
+    }
+
     func arePinsDue(_ node: NodeServices) -> Bool { pusher.pins.isDue(now: node.now) }
 
     /// Pins, on the nodes that store them, the chunks of these trees that the live trees do not reference. Requires `arePinsDue`.
@@ -172,4 +180,8 @@ struct ContentMover {
         !placed.isEmpty
             && placed.allSatisfy { id in pusher.placements.with(id) { isCurrent($0, within: pinInterval(node), node) } ?? false }
     }
+}
+
+extension FileFailure {
+    static var copiesTooOld: String { "it took so long that limits.garbage_grace_s no longer protects the copies of its content" }
 }

@@ -1,6 +1,7 @@
 import FileAPI
 import FileServer
 import Namespace
+import Primitives
 
 /// Scratch state of a compound, at the leader.
 struct CompoundScratch {
@@ -15,6 +16,8 @@ struct CompoundScratch {
     private(set) var placements: [UInt64]?
     /// Enough nodes have the stored chunks, so the change may be proposed.
     private(set) var isPlaced = false
+    /// From then on the holders may collect the stored chunks.
+    private(set) var appendBy: Instant?
     /// No delegation conflicts with the compound, so it may begin.
     private(set) var isClearOfDelegations = false
     /// Raft refused a proposal. The compound is executed again, here or by the next leader.
@@ -38,7 +41,8 @@ struct CompoundScratch {
     mutating func keep(_ read: PackedRead) { packedRead = read }
 
     mutating func beginPlacements(_ ids: [UInt64]) { placements = ids }
-    mutating func notePlaced() { isPlaced = true }
+    mutating func forgetPlacements() { placements = nil }
+    mutating func notePlaced(appendBy: Instant?) { (isPlaced, self.appendBy) = (true, appendBy) }
     mutating func noteClearOfDelegations() { isClearOfDelegations = true }
     mutating func noteRefusedByRaft() { isRefusedByRaft = true }
 }

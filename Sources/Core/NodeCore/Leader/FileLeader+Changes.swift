@@ -91,7 +91,11 @@ extension FileLeader {
                     .unavailable, operation: "commit", object: object, cause: "too few nodes of the primary region hold the content",
                     hint: "write the file again when more nodes are up"))
         }
-        progress.compound.notePlaced()
+        guard !mover.haveAged(placed, node) else {
+            progress.compound.forgetPlacements()
+            return try placeServed(extents, object, session, &node, &mover, &progress)
+        }
+        progress.compound.notePlaced(appendBy: mover.appendDeadline(for: placed, node))
     }
 
     /// Proposes one change of the tree under the compound's stamp, and returns its result once it is applied here.
@@ -130,6 +134,13 @@ extension FileLeader {
     private func proposeOnce(
         _ body: FilesCommand.Body, _ place: Step, _ session: ServedSession, _ node: inout NodeServices, _ progress: inout RequestProgress
     ) throws(Interrupt) -> FileResult {
+        // A recall of delegations may have come between the placement and this proposal.
+        if !progress.hasBegun(place), let appendBy = progress.compound.appendBy, node.now >= appendBy {
+            throw .failure(
+                FileFailure(
+                    .unavailable, operation: "change", object: "group \(session.group)", cause: FileFailure.copiesTooOld,
+                    hint: "write the file again"))
+        }
         let value: StepValue
         do throws(Interrupt) {
             value = try node.step(place, &progress) { node, token in

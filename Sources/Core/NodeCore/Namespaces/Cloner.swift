@@ -50,12 +50,14 @@ enum Cloner {
             let index = try node.readIndexWithRetry(source.group, &progress)
             try node.waitApplied(source.group, index, Step(.applied), &progress)
             progress.clone = try cloneWork(order, call, source, target, &node, &progress)
+            progress.clone?.beginRound(until: node.now + node.settings.garbage.trustedFor)
             progress.clone?.verifiesCopies = node.supports(.verifiedCopies) && leavesCopiesBehind(source, target, node)
         }
         guard var work = progress.clone else { return }
         let session = SessionContext(id: SessionID(0), filesystem: order.target, group: target.group, options: SessionOptions())
         let operation = FileOperation.clone(into: order.target, version: order.version)
         defer { progress.clone = work }
+        if case .done? = progress.result(of: work.proposal) { work.beginRound(until: node.now + node.settings.garbage.trustedFor) }
         try gather(&work, order, source, target, &node, &progress)
         if work.envelope == nil {
             try NamespaceProposer.stageParts(&work.publication, session, operation, &node, &progress)
@@ -65,8 +67,8 @@ enum Cloner {
             work.envelope = FilesCommand(stamp: nil, at: node.wallTime, body: body).xdrBytes
         }
         guard let envelope = work.envelope else { return }
-        let value = try node.step(Step(.propose), &progress) { node, token in
-            node.call(target.group, .propose(envelope: envelope), token: token)
+        let value = try node.step(work.proposal, &progress) { [appendBy = work.appendBy] node, token in
+            node.call(target.group, .propose(envelope: envelope), appendBy: appendBy, token: token)
         }
         guard case .applied(_, let bytes) = value, let result = try? FilesResult(xdr: bytes) else { throw .unexpected(operation) }
         if case .failed(let failure) = result { throw .failure(failure) }
@@ -151,7 +153,7 @@ enum Cloner {
         _ work: inout CloneWork, _ order: CloneOrder, _ source: FilesystemRecord, _ target: FilesystemRecord, _ node: inout NodeServices,
         _ progress: inout RequestProgress
     ) throws(Interrupt) {
-        guard !work.batches.isEmpty, work.envelope == nil else { return }
+        guard !work.batches.isEmpty, !progress.hasBegun(work.proposal) else { return }
         let rule = ChunkPlacement(plan: target.plan, policy: target.policy, table: node.regionTable()).rule
         var underWay = 0
         var firstFailure: String?
@@ -159,9 +161,9 @@ enum Cloner {
         for (number, batch) in work.batches.enumerated() {
             guard number < work.firstSpare || firstFailure != nil else { break }
             // A check quarantines corrupt copies, so the fetch after it replaces them.
-            let check = Step(.place, number, in: .holder)
+            let check = Step(.place, number, in: .holder, attempt: work.round)
             let isChecking = if case .missing? = progress.result(of: check) { false } else { work.verifiesCopies }
-            let place = isChecking ? check : Step(.place, number)
+            let place = isChecking ? check : Step(.place, number, attempt: work.round)
             if let ended = progress.result(of: place) {
                 guard case .done = ended else {
                     let cause: String = if case .failed(let failure) = ended { failure.cause } else { "no node supplied a chunk" }
@@ -242,8 +244,19 @@ struct CloneWork {
     let firstSpare: Int
     var counted: Set<Int> = []
     var envelope: [UInt8]?
+    /// Only the grace period keeps the gathered copies until the clone is in the target's log. After this time, they are gathered again.
+    private(set) var appendBy: Instant?
+    private(set) var round = 0
     /// Whether a copy that a node already has counts only after it was read.
     var verifiesCopies = false
+
+    var proposal: Step { Step(.propose, attempt: round) }
+
+    mutating func beginRound(until end: Instant) {
+        guard !batches.isEmpty else { return }
+        if appendBy != nil { (round, counted, copies) = (round + 1, [], chunks.map { _ in [] }) }
+        appendBy = end
+    }
 }
 
 extension FilesMachine {

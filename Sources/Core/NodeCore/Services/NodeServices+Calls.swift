@@ -6,9 +6,11 @@ import Primitives
 // Outgoing calls: finding a group's leader, following it when it changes, resending, and handling the answers.
 extension NodeServices {
     /// Sends a call and resolves `token` with its answer. With `fixed`, the call goes to that node instead of the leader.
-    mutating func call(_ group: GroupID, _ body: OutgoingCall.Body, fixed: NodeID? = nil, token: WaitToken) {
+    mutating func call(_ group: GroupID, _ body: OutgoingCall.Body, fixed: NodeID? = nil, appendBy: Instant? = nil, token: WaitToken) {
+        let deadline = requests.current.deadline
         let entry = OutgoingCall(
-            group: group, body: body, token: token, deadline: requests.current.deadline, fixed: fixed, isTimed: requests.current.isTimed,
+            group: group, body: body, token: token, deadline: deadline, appendBy: min(deadline, appendBy ?? deadline), fixed: fixed,
+            isTimed: requests.current.isTimed,
             due: now)
         guard calls.add(entry) else {
             let failure = FileFailure(
@@ -41,6 +43,11 @@ extension NodeServices {
     private mutating func transmit(_ id: CallID) {
         // The sweep that removes an overdue call may not have run yet.
         guard var call = calls.pending[id], now < call.deadline else { return }
+        guard now < call.appendBy else {
+            calls.remove(id)
+            resolve(call.token, .done)
+            return
+        }
         call.attempts += 1
         guard let destination = self.destination(of: call) else {
             call.due = now + .milliseconds(50)

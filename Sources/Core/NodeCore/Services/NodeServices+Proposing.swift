@@ -198,11 +198,12 @@ extension NodeServices {
     @discardableResult
     mutating func proposeUnstamped(
         _ body: FilesCommand.Body, to group: GroupID, onlyAsLeader: Bool = false, at place: Step = Step(.propose),
+        appendBy: Instant? = nil,
         _ progress: inout RequestProgress
     ) throws(Interrupt) -> StepValue {
         try step(place, &progress) { node, token in
             let envelope = FilesCommand(stamp: nil, at: node.wallTime, body: body).xdrBytes
-            node.call(group, .propose(envelope: envelope), fixed: onlyAsLeader ? node.settings.id : nil, token: token)
+            node.call(group, .propose(envelope: envelope), fixed: onlyAsLeader ? node.settings.id : nil, appendBy: appendBy, token: token)
         }
     }
 }

@@ -6,7 +6,7 @@ import Primitives
 // Incoming calls: serving them, and sending their answers.
 extension NodeServices {
     mutating func serveLocally(_ id: CallID, _ call: OutgoingCall) {
-        let deadline = call.isChange ? call.deadline : nil
+        let deadline = call.isChange ? call.appendBy : nil
         switch call.body {
         case .propose(let envelope):
             serve(

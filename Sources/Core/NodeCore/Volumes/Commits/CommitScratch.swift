@@ -9,6 +9,8 @@ struct CommitScratch {
     /// The placements that offer the chunks of an unresolved earlier commit to their holders again, and that commit's outcome.
     private(set) var earlierPlacements: [UInt64]?
     private(set) var earlier: SettledCommit?
+    /// The proposal for which `earlierPlacements` were made.
+    private(set) var offeredBefore: Step?
     /// The placements that this commit waits for.
     private(set) var placements: [UInt64]?
     /// The request has begun a job, so it may hold large values.
@@ -47,7 +49,7 @@ struct CommitScratch {
         leavesOutOpenFiles = true
     }
 
-    mutating func beginEarlierPlacements(_ ids: [UInt64]) { earlierPlacements = ids }
+    mutating func beginEarlierPlacements(_ ids: [UInt64], before step: Step) { (earlierPlacements, offeredBefore) = (ids, step) }
     mutating func noteEarlierSettled(_ commit: SettledCommit?) { earlier = commit }
 
     mutating func beginPlacements(_ ids: [UInt64]) { placements = ids }

@@ -42,8 +42,8 @@ extension VolumeCommitter {
             commit = VolumeCommit(recovering: record, from: pending.tree, base: volume.base)
         } else {
             guard volume.journal?.hasDurableAttempt == true else { throw unwrittenAttempt(operation) }
-            try offerAgain(pending, volume, session, operation, &node, &mover, &progress)
-            commit = try settle(pending, session, operation, in: .main, &volumes, &node, &progress).commit
+            commit = try publishAndSettle(pending, placed: nil, volume, session, operation, in: .main, &volumes, &node, &mover, &progress)
+                .commit
         }
         progress.commit.notePublished(commit.version)
         try finishCommit(pending, session, commit, in: .main, &volumes, &node, &progress)

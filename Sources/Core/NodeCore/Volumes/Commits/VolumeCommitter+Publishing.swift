@@ -68,15 +68,34 @@ extension VolumeCommitter {
         return pending
     }
 
+    /// Proposes a pending commit until it has an outcome. `placed` holds its chunks, if this request has placed them. Whenever their copies
+    /// are too old to rely on, as after a long partition, the chunks are offered to their holders again first.
+    static func publishAndSettle(
+        _ pending: PendingCommit, placed: [UInt64]?, _ volume: VolumeSession, _ session: SessionContext, _ operation: FileOperation,
+        in scope: Step.Scope, _ volumes: inout VolumeSessions, _ node: inout NodeServices, _ mover: inout ContentMover,
+        _ progress: inout RequestProgress
+    ) throws(Interrupt) -> (commit: VolumeCommit, index: UInt64) {
+        var attempt = 0
+        while case .done? = progress.result(of: Step(.propose, in: scope, attempt: attempt)) { attempt += 1 }
+        let step = Step(.propose, in: scope, attempt: attempt)
+        var copies = placed ?? []
+        if placed == nil || attempt > 0, !progress.hasBegun(step) {
+            copies = try offerAgain(pending, before: step, volume, session, operation, &node, &mover, &progress)
+        }
+        let appendBy = mover.appendDeadline(for: copies, node)
+        return try settle(pending, session, operation, at: step, in: scope, appendBy: appendBy, &volumes, &node, &progress)
+    }
+
     /// Proposes a pending commit, perhaps again, and waits for its outcome. It is idempotent; a refusal means that nothing was published.
     static func settle(
-        _ pending: PendingCommit, _ session: SessionContext, _ operation: FileOperation, in scope: Step.Scope,
-        _ volumes: inout VolumeSessions, _ node: inout NodeServices, _ progress: inout RequestProgress
+        _ pending: PendingCommit, _ session: SessionContext, _ operation: FileOperation, at step: Step = Step(.propose),
+        in scope: Step.Scope, appendBy: Instant? = nil, _ volumes: inout VolumeSessions, _ node: inout NodeServices,
+        _ progress: inout RequestProgress
     ) throws(Interrupt) -> (commit: VolumeCommit, index: UInt64) {
         let value: StepValue
         do throws(Interrupt) {
-            value = try node.step(Step(.propose, in: scope), &progress) { node, token in
-                node.call(session.group, .propose(envelope: pending.envelope), token: token)
+            value = try node.step(step, &progress) { node, token in
+                node.call(session.group, .propose(envelope: pending.envelope), appendBy: appendBy, token: token)
             }
         } catch {
             // Another copy of the proposal may still be applied. Only its hold can decide that.

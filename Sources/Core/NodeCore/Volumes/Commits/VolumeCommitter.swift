@@ -52,8 +52,7 @@ enum VolumeCommitter {
             return .receipt(receipt)
         }
         if let pending = volume.pending, progress.commit.pending == nil, progress.commit.earlier == nil {
-            try offerAgain(pending, volume, session, operation, &node, &mover, &progress)
-            let earlier = try settleEarlier(pending, session, operation, &volumes, &node, &progress)
+            let earlier = try settleEarlier(pending, volume, session, operation, &volumes, &node, &mover, &progress)
             progress.commit.noteEarlierSettled(earlier)
             return try commitOnce(options, session, operation, &volumes, &node, &mover, &progress)
         }
@@ -105,7 +104,8 @@ enum VolumeCommitter {
         }
         let pending = try publish(session, operation, placed, &volumes, &node, &progress)
         if isWrittenAhead { throw journalAttempt(session, operation, &volumes) }
-        let (outcome, index) = try settle(pending, session, operation, in: .main, &volumes, &node, &progress)
+        let (outcome, index) = try publishAndSettle(
+            pending, placed: placed, volume, session, operation, in: .main, &volumes, &node, &mover, &progress)
         CommitDurability.countMajority(session.group, &node, &progress)
         // The commit is published. Even if the waits below fail, it must not be published again.
         progress.commit.notePublished(outcome.version)
@@ -150,10 +150,10 @@ enum VolumeCommitter {
 
     /// Offers a pending commit's chunks to their holders before it is proposed again. If it is not in the log, nothing has kept them there.
     static func offerAgain(
-        _ pending: PendingCommit, _ volume: VolumeSession, _ session: SessionContext, _ operation: FileOperation,
+        _ pending: PendingCommit, before step: Step, _ volume: VolumeSession, _ session: SessionContext, _ operation: FileOperation,
         _ node: inout NodeServices, _ mover: inout ContentMover, _ progress: inout RequestProgress
-    ) throws(Interrupt) {
-        if progress.commit.earlierPlacements == nil || mover.areOutdated(progress.commit.earlierPlacements, node) {
+    ) throws(Interrupt) -> [UInt64] {
+        if progress.commit.offeredBefore != step || mover.areOutdated(progress.commit.earlierPlacements, node) {
             let placed: [UInt64]
             if node.isLargeChange(from: volume.base, to: pending.tree) {
                 placed = try placeInSlices(pending.tree, session, volume, &node, &mover, &progress)
@@ -161,7 +161,7 @@ enum VolumeCommitter {
                 let chunks = volume.chunks(publishing: pending.tree, latest: node.liveTree(of: session.group))
                 placed = mover.place(chunks, of: session.group, &node).map { [$0] } ?? []
             }
-            progress.commit.beginEarlierPlacements(placed)
+            progress.commit.beginEarlierPlacements(placed, before: step)
         }
         let offered = progress.commit.earlierPlacements ?? []
         try mover.waitForPlacement(offered, &node, &progress) { $0.isSatisfied }
@@ -172,16 +172,18 @@ enum VolumeCommitter {
                     cause: "an earlier commit is still pending, and too few regions hold its data",
                     hint: "commit again when more regions are up"))
         }
+        return offered
     }
 
     /// Settles a commit whose answer was lost. If it was published, the session moves to its version. Returns nil if it was refused, and
     /// its changes are still staged.
     private static func settleEarlier(
-        _ pending: PendingCommit, _ session: SessionContext, _ operation: FileOperation, _ volumes: inout VolumeSessions,
-        _ node: inout NodeServices, _ progress: inout RequestProgress
+        _ pending: PendingCommit, _ volume: VolumeSession, _ session: SessionContext, _ operation: FileOperation,
+        _ volumes: inout VolumeSessions, _ node: inout NodeServices, _ mover: inout ContentMover, _ progress: inout RequestProgress
     ) throws(Interrupt) -> SettledCommit? {
         do throws(Interrupt) {
-            let earlier = try settle(pending, session, operation, in: .earlierCommit, &volumes, &node, &progress)
+            let earlier = try publishAndSettle(
+                pending, placed: nil, volume, session, operation, in: .earlierCommit, &volumes, &node, &mover, &progress)
             try finishCommit(pending, session, earlier.commit, in: .earlierCommit, &volumes, &node, &progress)
             return SettledCommit(commit: earlier.commit, index: earlier.index, placed: pending.placed)
         } catch {

@@ -48,7 +48,10 @@ extension SessionResumer {
                 throw .refusal(.unavailable, operation, "too few regions hold the staged data", hint: "try again when more regions are up")
             }
         }
-        if !progress.hasBegun(.checkpoint) { try holdContent(of: volume, session, operation, &volumes, &node, &progress) }
+        if !progress.hasBegun(.checkpoint) {
+            let appendBy = mover.appendDeadline(for: progress.commit.placements ?? [], node)
+            try holdContent(of: volume, appendBy: appendBy, session, operation, &volumes, &node, &progress)
+        }
         guard let files = node.groups[session.group]?.machine.files else { throw .unexpected(operation) }
         let (hold, history) = (files.holds[resume.id], files.namespace.history)
         let previous = needsNewChain(volume, resume, files, node) ? nil : resume.confirmed

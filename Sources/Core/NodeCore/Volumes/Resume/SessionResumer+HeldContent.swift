@@ -27,7 +27,8 @@ struct ContentToHold: Sendable {
 extension SessionResumer {
     /// Returns when this node's replica holds the chunks that `volume` has staged. They must have been placed.
     static func holdContent(
-        of volume: VolumeSession, _ session: SessionContext, _ operation: FileOperation, _ volumes: inout VolumeSessions,
+        of volume: VolumeSession, appendBy: Instant?, _ session: SessionContext, _ operation: FileOperation,
+        _ volumes: inout VolumeSessions,
         _ node: inout NodeServices, _ progress: inout RequestProgress
     ) throws(Interrupt) {
         guard node.supports(.heldContent), let resume = volumes.clients[session.id]?.resume,
@@ -48,7 +49,8 @@ extension SessionResumer {
         for (number, chunks) in content.pages.enumerated() {
             let action = HoldAction.content(generation: content.generation, chunks, floor: resume.confirmed?.generation ?? 0)
             let value = try node.proposeUnstamped(
-                .hold(request, action), to: session.group, at: Step(.propose, number, in: .uploadPart), &progress)
+                .hold(request, action), to: session.group, at: Step(.propose, number, in: .uploadPart), appendBy: appendBy, &progress)
+            if case .done = value { throw .refusal(.unavailable, operation, FileFailure.copiesTooOld, hint: "try again") }
             guard case .applied(let index, let bytes) = value, let result = try? FilesResult(xdr: bytes) else {
                 throw .unexpected(operation)
             }
