@@ -33,7 +33,8 @@ package enum APIHeader {
     package static let arriveBy = "atoll-arrive-by-ns"
     /// Reply to a request that arrived too late: the node's wall clock.
     package static let clock = "atoll-clock-ns"
-    /// Request: the id of the node that holds the session; any other node forwards the request there.
+    /// Request: the id of the node that must serve it, such as the session's; any other node forwards the request there. Reply to an
+    /// upgrade: the node that accepted the connection.
     package static let node = "atoll-node"
     /// Reply of `/healthz`: `NodeReport.fingerprint`.
     package static let fingerprint = "atoll-fingerprint"

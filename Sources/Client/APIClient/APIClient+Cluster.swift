@@ -7,7 +7,9 @@ package import Primitives
 
 extension APIClient {
     package func status() async throws(FileFailure) -> NodeReport {
-        try NodeReport(json: try await json(Call(.GET, "/v1/status", object: "status")))
+        let report = try NodeReport(json: try await json(Call(.GET, "/v1/status", object: "status")))
+        if node == nil { NodeRoutes.noteAnswer(of: report.node, at: address) }
+        return report
     }
 
     package func members() async throws(FileFailure) -> [MemberReport] {
@@ -21,9 +23,8 @@ extension APIClient {
 
     /// The certificates that `node` uses, through this client's node. With `update`, it installs that first.
     package func certificate(of node: NodeID, update: CertificateDocument? = nil) async throws(FileFailure) -> CertificateDocument {
-        var call = Call(update == nil ? .GET : .POST, "/v1/certificate", object: "certificate", isRepeatable: true)
-        call.headers = [(APIHeader.node, String(node.rawValue))]
-        return try CertificateDocument(json: try await json(update.map { call.with(json: $0.write) } ?? call))
+        let call = Call(update == nil ? .GET : .POST, "/v1/certificate", object: "certificate", isRepeatable: true)
+        return try CertificateDocument(json: try await directed(to: node).json(update.map { call.with(json: $0.write) } ?? call))
     }
 
     /// What requests of this node wait for.

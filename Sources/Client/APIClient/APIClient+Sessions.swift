@@ -14,7 +14,10 @@ extension APIClient: SessionServer {
         var call = Call(.POST, "/v1/filesystems/\(filesystem)/sessions", object: filesystem.description, isRepeatable: true)
         call.timeout = within
         call = call.with { options.write(to: &$0) }
-        return SessionID(try await json(call).identifier("session"))
+        let opened = try await json(call)
+        let session = SessionID(try opened.identifier("session"))
+        if let node = try? opened.unsigned("node") { NodeRoutes.remember(session, on: NodeID(node), at: address) }
+        return session
     }
 
     package func closeSession(_ session: SessionID, within: Duration?) async {
@@ -25,11 +28,8 @@ extension APIClient: SessionServer {
     package func closeSession(_ session: SessionID, isPatient: Bool = true, within: Duration? = nil) async throws(FileFailure) {
         var call = Call(.DELETE, "/v1/sessions/\(session.rawValue)", object: "session", isRepeatable: isPatient)
         call.timeout = within
-        guard isPatient else {
-            _ = try await send(call)
-            return
-        }
-        _ = try await exchange(call)
+        if isPatient { _ = try await exchange(call) } else { _ = try await send(call) }
+        NodeRoutes.forget(session, at: address)
     }
 
     /// Carries out one operation: the seam of workloads. `payload` is the bytes of a `write`; the

@@ -4,7 +4,7 @@ internal import FileAPI
 internal import NIOCore
 internal import NIOHTTP1
 internal import NIOSSL
-internal import Primitives
+package import Primitives
 
 /// How a client behaves; the defaults suit a person at a terminal.
 package struct APIClientOptions: Sendable {
@@ -57,6 +57,10 @@ package struct APIClient: Sendable {
     let clocks: PeerClocks
     /// Whether each change carries its deadline, as it must when a node sends it for a client.
     package var sendsDeadlines = false
+    /// The region of the node that sends requests for a client, so that the receiver can enforce a volume's regions.
+    package var forwardingRegion: String?
+    /// The node that serves all requests. With nil, that is the session's node, or else whichever answers at `address`.
+    package internal(set) var node: NodeID?
 
     /// `observer` hears of every call. `watch` may end all calls of this client, and of its siblings for the same node.
     package init(
@@ -111,7 +115,9 @@ package struct APIClient: Sendable {
     /// A client of another node of the cluster, with the same token and CAs.
     package func sibling(_ address: String, options: APIClientOptions) -> APIClient {
         let shared = address == self.address ? watch : nil
-        return APIClient(address: address, bearer: bearer, options: options, trust: trust, observer: nil, watch: shared)
+        var client = APIClient(address: address, bearer: bearer, options: options, trust: trust, observer: nil, watch: shared)
+        if address == self.address { client.node = node }
+        return client
     }
 
     package func shutdown() async {
@@ -217,6 +223,10 @@ package struct APIClient: Sendable {
             request.headers.add(name: "content-type", value: call.contentType)
             request.body = body
         }
+        if let node = NodeRoutes.node(forPath: call.path, at: address) ?? node {
+            request.headers.add(name: APIHeader.node, value: String(node.rawValue))
+        }
+        if let forwardingRegion { request.headers.add(name: APIHeader.via, value: forwardingRegion) }
         for (name, value) in call.headers { request.headers.add(name: name, value: value) }
         let response: HTTPClientResponse
         do {
@@ -230,9 +240,12 @@ package struct APIClient: Sendable {
         guard (200..<300).contains(response.status.code) else {
             let body = try await collect(response, call)
             if let json = try? parse(body, call), let failure = FileFailure(json: json) { throw failure }
+            let isGateway = (502...504).contains(response.status.code)
+            let unknown = call.isRepeatable ? "" : "outcome unknown, so check before retrying; "
             throw FileFailure(
                 response.status.code >= 500 ? .unavailable : .invalid, operation: call.method.rawValue, object: call.object,
-                cause: "\(address) answered \(response.status.code) \(response.status.reasonPhrase)")
+                cause: "\(address) answered \(response.status.code) \(response.status.reasonPhrase)",
+                hint: isGateway ? "\(unknown)a load balancer answers so if it has no node that is up, or its timeout is too short" : "")
         }
         return response
     }

@@ -142,6 +142,7 @@ extension APIClient {
         var request = HTTPClientRequest(url: APIAddress.origin(address) + path)
         request.tlsConfiguration = try trust.configuration(for: address)
         if let token { request.headers.add(name: "authorization", value: "Bearer \(token)") }
+        if let node { request.headers.add(name: APIHeader.node, value: String(node.rawValue)) }
         do {
             return try await withThrowingTaskGroup(of: (status: HTTPResponseStatus, body: ByteBuffer).self) { [request] group in
                 group.addTask {

@@ -18,6 +18,8 @@ final class OperationConnection: ChannelInboundHandler, @unchecked Sendable {
     /// Without operations. The node waits longer, so that it does not close while something is on its way.
     private static let idleLimit = TimeAmount.seconds(60)
 
+    /// The node that accepted the connection. Older nodes do not report it.
+    let node: NodeID?
     private let loop: any EventLoop
     private let over = Atomic(false)
     private var context: ChannelHandlerContext?
@@ -29,7 +31,8 @@ final class OperationConnection: ChannelInboundHandler, @unchecked Sendable {
     private var heard = NIODeadline.now()
     private var checks: RepeatedTask?
 
-    init(_ loop: any EventLoop) {
+    init(_ loop: any EventLoop, node: NodeID? = nil) {
+        self.node = node
         self.loop = loop
         decoder.trustsLengths = true
     }

@@ -15,13 +15,24 @@ final class OperationConnections: Sendable {
     /// A node that has no such connections, for its program is older, is asked again after so long.
     private static let pause = Duration.seconds(60)
 
+    /// How often a load balancer is asked for a connection to the session's own node. Any other node forwards each operation.
+    private static let dialLimit = 16
+    /// If one node has accepted this many connections in a row, and no other has ever answered, the address is that node's.
+    private static let directDials = 3
+
+    private struct Place: Hashable {
+        /// The node that has the sessions, if known.
+        let node: NodeID?
+        let carriesContent: Bool
+    }
+
     private struct Line {
         var connection: OperationConnection?
         var opening: EventLoopFuture<OperationConnection?>?
     }
 
     private struct State {
-        var lines = [Line(), Line()]
+        var lines: [Place: Line] = [:]
         var notBefore: ContinuousClock.Instant?
         var isOver = false
         /// The token with which the lines were opened.
@@ -76,7 +87,7 @@ final class OperationConnections: Sendable {
                 number: number, head: head, content: content, bytes: operation.contentBytes(payload: content?.readableBytes ?? 0),
                 deadline: deadline)
         }
-        let place = operation.movesContent ? 1 : 0
+        let place = Place(node: NodeRoutes.node(of: session, at: address), carriesContent: operation.movesContent)
         guard let connection = try await connection(place, deadline) else { return nil }
         do { return try await connection.ask(exchange()) } catch is NeverSent {
             // It had just been closed, for nobody used it.
@@ -86,7 +97,7 @@ final class OperationConnections: Sendable {
 
     /// Ends all that waits for an answer. What comes after it has new connections.
     func breakOff() {
-        for connection in state.withLock({ $0.lines.compactMap(\.connection) }) { connection.breakOff() }
+        for connection in state.withLock({ $0.lines.values.compactMap(\.connection) }) { connection.breakOff() }
     }
 
     func shutdown() {
@@ -94,15 +105,15 @@ final class OperationConnections: Sendable {
         breakOff()
     }
 
-    private func connection(_ place: Int, _ deadline: NIODeadline) async throws -> OperationConnection? {
+    private func connection(_ place: Place, _ deadline: NIODeadline) async throws -> OperationConnection? {
         let current = token.value
         if state.withLock({ exchange(&$0.token, with: current) != current }) { breakOff() }
         let (open, opening) = state.withLock { state -> (OperationConnection?, EventLoopFuture<OperationConnection?>?) in
-            if let open = state.lines[place].connection, !open.isOver { return (open, nil) }
-            if let opening = state.lines[place].opening { return (nil, opening) }
+            if let open = state.lines[place]?.connection, !open.isOver { return (open, nil) }
+            if let opening = state.lines[place]?.opening { return (nil, opening) }
             guard !state.isOver, state.notBefore.map({ $0 < .now }) ?? true else { return (nil, nil) }
             let opening = loop.makeFutureWithTask { try await self.open(place) }
-            state.lines[place].opening = opening
+            state.lines[place] = Line(opening: opening)
             return (nil, opening)
         }
         guard let opening else { return open }
@@ -118,15 +129,15 @@ final class OperationConnections: Sendable {
         }
     }
 
-    private func open(_ place: Int) async throws -> OperationConnection? {
+    private func open(_ place: Place) async throws -> OperationConnection? {
         let made: Result<OperationConnection?, any Error>
-        do { made = .success(try await connect()) } catch let error as NIOConnectionError { made = .failure(error) } catch {
+        do { made = .success(try await connect(to: place.node)) } catch let error as NIOConnectionError { made = .failure(error) } catch {
             made = .failure(NeverSent(cause: error))
         }
         let isOver = state.withLock { state in
-            state.lines[place].opening = nil
+            state.lines[place] = nil
             if case .success(let connection) = made {
-                state.lines[place].connection = connection
+                state.lines[place] = Line(connection: connection)
                 state.notBefore = connection == nil ? .now + Self.pause : nil
             }
             return state.isOver
@@ -135,13 +146,29 @@ final class OperationConnections: Sendable {
         return try made.get()
     }
 
-    private func connect() async throws -> OperationConnection? {
+    private func connect(to node: NodeID?) async throws -> OperationConnection? {
+        var dials = 0
+        while let connection = try await dial(node) {
+            dials += 1
+            if let accepted = connection.node { NodeRoutes.noteAnswer(of: accepted, at: address) }
+            guard let node, connection.node != node else { return connection }
+            let isBalanced = NodeRoutes.isBalanced(address)
+            if connection.node == nil ? !isBalanced : dials >= (isBalanced ? Self.dialLimit : Self.directDials) { return connection }
+            connection.breakOff()
+            // An older node would report another node's session as ended. It does forward HTTP requests.
+            if connection.node == nil { break }
+        }
+        return nil
+    }
+
+    private func dial(_ node: NodeID?) async throws -> OperationConnection? {
         let authority = APIAddress.authority(address)
         let place = HostPort(authority) ?? HostPort(host: authority, port: 80)
         let tls = try trust.configuration(for: address).map { try NIOSSLContext(configuration: $0) }
-        let request = HTTPRequestHead(
+        var request = HTTPRequestHead(
             version: .http1_1, method: .GET, uri: OperationStream.path,
             headers: ["host": authority, "authorization": "Bearer \(token.value)"])
+        if let node { request.headers.add(name: APIHeader.node, value: String(node.rawValue)) }
         let upgrade = NIOTypedHTTPClientUpgradeConfiguration(upgradeRequestHead: request, upgraders: [Upgrader()]) { channel in
             channel.close(promise: nil)
             return channel.eventLoop.makeSucceededFuture(nil)
@@ -172,8 +199,9 @@ private struct Upgrader: NIOTypedHTTPClientProtocolUpgrader {
     func addCustom(upgradeRequestHeaders: inout HTTPHeaders) {}
     func shouldAllowUpgrade(upgradeResponse: HTTPResponseHead) -> Bool { true }
     func upgrade(channel: any Channel, upgradeResponse: HTTPResponseHead) -> EventLoopFuture<OperationConnection?> {
-        channel.eventLoop.makeCompletedFuture {
-            let connection = OperationConnection(channel.eventLoop)
+        let node: NodeID? = upgradeResponse.headers.first(name: APIHeader.node).flatMap { UInt64($0) }.map { NodeID($0) }
+        return channel.eventLoop.makeCompletedFuture {
+            let connection = OperationConnection(channel.eventLoop, node: node)
             try channel.pipeline.syncOperations.addHandler(connection)
             return connection
         }

@@ -40,8 +40,9 @@ struct APIResponder: Sendable {
         cookie = LoginCookie(adminTokens: configuration.adminTokens)
         let links = LoginLinks()
         dashboard = DashboardResponder(
-            service: service, authenticator: authenticator, cookie: cookie, links: links, assetDirectory: configuration.dashboardAssets)
-        var routes = LoginRoutes(authenticator: authenticator, cookie: cookie, links: links).all
+            service: service, authenticator: authenticator, cookie: cookie, links: links, connections: forwarder.client,
+            assetDirectory: configuration.dashboardAssets)
+        var routes = LoginRoutes(authenticator: authenticator, cookie: cookie, links: links, forwarder: forwarder).all
         routes +=
             SurveyRoutes(service: service, configuration: configuration, authenticator: authenticator, connections: forwarder.client).all
         routes += MonitoringRoutes(service: service, http: metrics).all

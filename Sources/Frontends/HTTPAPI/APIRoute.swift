@@ -53,7 +53,7 @@ struct APIRoute: Sendable {
     var status = 200
     /// Further statuses whose body is not an error object, for the document.
     var otherStatuses: [(status: HTTPResponse.Status, gives: Content)] = []
-    /// Whether the header `atoll-node` forwards it, although it names no file system or session.
+    /// Whether the header `atoll-node` forwards it, although it needs no token. It forwards every other route.
     var followsNodeHeader = false
     let latency = LatencyHistogram()
     /// Whether it is forwarded to the leader of the file system `{id}`, of either kind. Any replica serves it while no leader is known.

@@ -122,7 +122,11 @@ package final class RegionNodes: SessionNodes {
 }
 
 extension RegionNodes.Node: SessionNode {
+    package var isBalanced: Bool { NodeRoutes.isBalanced(address) }
+
     package func identity() async throws(FileFailure) -> NodeID { try await probe.status().node }
+
+    package func holder(of session: SessionID) -> NodeID? { NodeRoutes.node(of: session, at: address) }
 
     package func open(_ filesystem: FilesystemID, options: SessionOptions, within: Duration) async throws(FileFailure) -> SessionID {
         do throws(FileFailure) { return try await client.openSession(filesystem, options: options, within: within) } catch {
@@ -163,6 +167,10 @@ extension RegionNodes.Node: SessionNode {
     }
 
     package func isReady(within limit: Duration) async -> Bool { await probe.isReady(by: .now + limit) }
+
+    package func isReady(_ node: NodeID, within limit: Duration) async -> Bool {
+        await (isBalanced ? probe.directed(to: node) : probe).isReady(by: .now + limit)
+    }
 
     package func breakOff() { client.breakOff() }
 }

@@ -123,7 +123,9 @@ extension SessionEndpoint {
                 state.withLock { ($0.isRecovering, $0.isChangingToken) = (false, false) }
                 return delegate.log("the node at \(lost.node.address) is back; the session is intact")
             }
-            for candidate in present == .isSilent ? others + [lost.node] : nodes.candidates {
+            // A load balancer leads to the other nodes, whose own addresses may be out of reach.
+            let successors = lost.node.isBalanced ? [lost.node] + others : others + [lost.node]
+            for candidate in present == .isSilent ? successors : nodes.candidates {
                 do throws(FileFailure) {
                     let node: any SessionNode = try await failOver(to: candidate, from: lost, wasEnded: present == .hasEnded)
                     // What ended the session may have changed the region's nodes too.

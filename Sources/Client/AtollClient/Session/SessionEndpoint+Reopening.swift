@@ -44,7 +44,7 @@ extension SessionEndpoint {
             if locking.isEmpty {
                 await node.close(session)
             } else {
-                state.withLock { $0.addPredecessor(SessionPredecessor(node: nodeID, session: session)) }
+                state.withLock { $0.addPredecessor(SessionPredecessor(node: link.nodeID, session: session)) }
             }
             throw error
         }

@@ -24,8 +24,8 @@ extension SessionEndpoint {
 
     /// Nil if the session's own node is ready, or no other is.
     private func readyNeighbour(insteadOf link: Link) async -> (any SessionNode)? {
-        let others = nodes.candidates.filter { $0.address != link.node.address }
-        guard !others.isEmpty, await !link.node.isReady(within: NodeWatch.probeTimeout) else { return nil }
+        let others = nodes.candidates.filter { $0.address != link.node.address || $0.isBalanced }
+        guard !others.isEmpty, await !link.node.isReady(link.nodeID, within: NodeWatch.probeTimeout) else { return nil }
         return await withTaskGroup(of: (any SessionNode)?.self) { group in
             for node in others.prefix(8) { group.addTask { await node.isReady(within: NodeWatch.probeTimeout) ? node : nil } }
             defer { group.cancelAll() }

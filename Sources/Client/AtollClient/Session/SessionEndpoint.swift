@@ -36,8 +36,9 @@ package final class SessionEndpoint: MountableSession {
         package let nodeID: NodeID
         package let session: SessionID
 
+        /// `nodeID` is a node that has answered at the address. It is used if the session's own node is not known.
         package init(generation: UInt64, node: any SessionNode, nodeID: NodeID, session: SessionID) {
-            (self.generation, self.node, self.nodeID, self.session) = (generation, node, nodeID, session)
+            (self.generation, self.node, self.nodeID, self.session) = (generation, node, node.holder(of: session) ?? nodeID, session)
         }
     }
 

@@ -6,7 +6,11 @@ package import Primitives
 /// A node as a `SessionEndpoint` uses it. No call is repeated: the endpoint decides what is safe to send again.
 package protocol SessionNode: Sendable {
     var address: String { get }
+    /// Whether a load balancer seems to answer at the address, which then stands for several nodes.
+    var isBalanced: Bool { get }
     func identity() async throws(FileFailure) -> NodeID
+    /// The node that has a session which was opened at this address, if known.
+    func holder(of session: SessionID) -> NodeID?
     func open(_ filesystem: FilesystemID, options: SessionOptions, within: Duration) async throws(FileFailure) -> SessionID
     /// A failure is ignored, because the node ends idle sessions by itself.
     func close(_ session: SessionID) async
@@ -20,8 +24,16 @@ package protocol SessionNode: Sendable {
     func status(of session: SessionID, within: Duration) async throws(FileFailure) -> FileValue
     /// Whether the node reports, within the limit, that it can serve clients.
     func isReady(within: Duration) async -> Bool
+    /// The same for one of the nodes behind the address.
+    func isReady(_ node: NodeID, within: Duration) async -> Bool
     /// Fails the calls of `stream` that are in flight.
     func breakOff()
+}
+
+extension SessionNode {
+    package var isBalanced: Bool { false }
+    package func holder(of session: SessionID) -> NodeID? { nil }
+    package func isReady(_ node: NodeID, within: Duration) async -> Bool { await isReady(within: within) }
 }
 
 /// The nodes of one region to which a session can fail over.

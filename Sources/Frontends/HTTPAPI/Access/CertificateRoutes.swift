@@ -13,12 +13,12 @@ struct CertificateRoutes: Sendable {
         [
             APIRoute(
                 method: .get, path: "/v1/certificate", name: "getCertificate", about: "The node.pem and ca.pem that this node uses.",
-                access: .admin, givesSchema: "Certificate", followsNodeHeader: true
+                access: .admin, givesSchema: "Certificate"
             ) { _ in .json(try node().certificatesInUse) },
             APIRoute(
                 method: .post, path: "/v1/certificate", name: "installCertificate",
                 about: "Replaces this node's node.pem and ca.pem. The CA must have signed the update.", access: .admin, takes: .json,
-                takesSchema: "Certificate", givesSchema: "Certificate", followsNodeHeader: true
+                takesSchema: "Certificate", givesSchema: "Certificate"
             ) { request in
                 let update = try CertificateDocument(json: try await request.json())
                 RequestAudit.current?.note(detail: Self.difference(from: try node().certificatesInUse, to: update))

@@ -1,7 +1,7 @@
 internal import Primitives
 internal import Synchronization
 
-/// The unused login links of this node. A link works once, here, for a short time.
+/// The unused login links of this node. A link works once, for a short time. Other nodes redeem it here.
 final class LoginLinks: Sendable {
     static let lifetime = Duration.seconds(120)
     /// Beyond this many, the oldest link is dropped.

@@ -10,6 +10,7 @@ struct LoginRoutes: Sendable {
     let authenticator: Authenticator
     let cookie: LoginCookie
     let links: LoginLinks
+    let forwarder: RequestForwarder
 
     var all: [APIRoute] {
         [
@@ -30,8 +31,8 @@ struct LoginRoutes: Sendable {
             },
             APIRoute(
                 method: .post, path: "/v1/login-links", name: "createLoginLink",
-                about: "Creates a link that logs a browser in with the caller's token. It works once, on this node, for two minutes.",
-                takes: .json, takesSchema: "LoginLinkRequest", givesSchema: "LoginLink", status: 201, followsNodeHeader: true
+                about: "Creates a link that logs a browser in with the caller's token. It works once, for two minutes.",
+                takes: .json, takesSchema: "LoginLinkRequest", givesSchema: "LoginLink", status: 201
             ) { try await createLink($0) },
         ]
     }
@@ -57,9 +58,10 @@ struct LoginRoutes: Sendable {
         else { throw JSON.invalid("next", "must be a percent-encoded path on this node") }
         let loginExpiry = request.request.headers[.atollLoginExpiry].flatMap { Int64($0) }.map { WallTime(nanoseconds: $0) }
         let code = links.add(token: request.token, next: next, loginExpiry: loginExpiry)
+        let node = await forwarder.ownID()
         return .json(status: .created) { writer in
             writer.object {
-                $0.field("path", "/login?code=\(code)")
+                $0.field("path", "/login?node=\(node.rawValue)&code=\(code)")
                 $0.field("expires_in_s", LoginLinks.lifetime.components.seconds)
             }
         }

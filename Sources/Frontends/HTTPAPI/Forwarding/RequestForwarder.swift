@@ -51,9 +51,7 @@ struct RequestForwarder: Sendable {
             )
         } catch let failure as FileFailure {
             guard await router.hasLostSession(of: request) else { throw failure }
-            throw FileFailure(
-                .badHandle, operation: request.request.method.rawValue, object: "session \(try request.namedSession()?.rawValue ?? 0)",
-                cause: "the node that held it is down", hint: "open a new session")
+            throw Self.sessionLost(try request.namedSession() ?? SessionID(0), request.request.method.rawValue)
         }
         var headers = HTTPFields()
         for (name, value) in reply.headers where !Self.hopHeaders.contains(name.lowercased()) {
@@ -75,16 +73,26 @@ struct RequestForwarder: Sendable {
         return Response(status: status, headers: headers, body: body)
     }
 
-    /// As `NodeService.submit`, for the operations connection. Nil if the session is on this node.
+    func ownID() async -> NodeID { await router.identity().node }
+
+    /// As `NodeService.submit`, for the operations connection. `node` is another node, if the client has named it as the session's. Nil
+    /// if the session is on this node.
     func submit(
-        _ operation: FileOperation, session: SessionID, payload: ByteBuffer?, within: Duration, token: String, isSecure: Bool,
+        _ operation: FileOperation, session: SessionID, on node: NodeID?, payload: ByteBuffer?, within: Duration, token: String,
+        isSecure: Bool,
         then: @escaping @Sendable (FileAnswer) -> Void
     ) -> (@Sendable () -> Void)? {
-        guard let holder = sessions.holder(of: session) else { return nil }
-        let task = Task { [client] in
+        let holder = sessions.holder(of: session)
+        guard holder != nil || node != nil else { return nil }
+        let task = Task { [client, router] in
             do throws(FileFailure) {
-                let address = try holder.address(for: operation.name, isSecure: isSecure)
+                var address = try holder?.address(for: operation.name, isSecure: isSecure)
+                if address == nil, let node {
+                    address = try await router.addresses(ofNamed: node, operation.name, isSecure: isSecure).first
+                }
+                guard let address else { throw Self.sessionLost(session, operation.name) }
                 var remote = client.sharingConnections(address: address, token: token)
+                if holder == nil { remote.forwardingRegion = await router.identity().region.name }
                 remote.sendsDeadlines = true
                 then(.success(try await remote.perform(operation, session: session, payload: payload, within: within)))
             } catch {
@@ -92,6 +100,12 @@ struct RequestForwarder: Sendable {
             }
         }
         return { task.cancel() }
+    }
+
+    private static func sessionLost(_ session: SessionID, _ operation: String) -> FileFailure {
+        FileFailure(
+            .badHandle, operation: operation, object: "session \(session.rawValue)", cause: "the node that held it is down",
+            hint: "open a new session")
     }
 
     /// The request's path and query in a form that the HTTP client does not alter. It would drop a path that is not UTF-8.

@@ -22,6 +22,8 @@ final class RequestRouter: Sendable {
     private let sessions: ForwardedSessions
     /// Cached, because collecting the node's status takes longer with every file system.
     private let knownID = Mutex<(node: NodeID, region: RegionID)?>(nil)
+    /// Likewise, for the many requests that a load balancer sends to another node than their session's.
+    private let recentlyLive = Mutex<(members: [NodeStatus.Member], until: ContinuousClock.Instant)>(([], .now))
 
     init(service: any NodeService, sessions: ForwardedSessions) {
         self.service = service
@@ -50,13 +52,11 @@ final class RequestRouter: Sendable {
     /// The HTTP addresses to try, best first. Nil if this node serves the request.
     func destinations(of request: APIRequest, _ route: APIRoute) async throws(FileFailure) -> [String]? {
         let isOfFilesystem = route.filesystemRoute.map { !Self.localRoutes.contains($0) } ?? false
-        guard isOfFilesystem || request.parameters["session"] != nil || route.followsNodeHeader, request.hops < Self.hopLimit else {
-            return nil
+        guard request.hops < Self.hopLimit else { return nil }
+        if route.access != .open || route.followsNodeHeader, let node = try request.namedNode(), await ownID() != node {
+            return try await addresses(ofNamed: node, request.request.method.rawValue, isSecure: request.isSecure)
         }
-        if let text = request.request.headers[.atollNode] {
-            guard let number = UInt64(text) else { throw JSON.invalid(APIHeader.node, "must be the id of a node") }
-            if await ownID() != NodeID(number) { return try await addresses(of: [NodeID(number)], for: request) }
-        }
+        guard isOfFilesystem || request.parameters["session"] != nil else { return nil }
         if let session = try request.namedSession() {
             guard let holder = sessions.holder(of: session) else { return nil }
             return [try holder.address(for: request.request.method.rawValue, isSecure: request.isSecure)]
@@ -83,14 +83,29 @@ final class RequestRouter: Sendable {
         return record.isRegionChangeStuck(isUp: live.contains)
     }
 
-    /// Fails if the request arrived over TLS and none of the live nodes has an HTTPS listener.
+    /// The address of a node that a client has named; none if that node is down.
+    func addresses(ofNamed node: NodeID, _ operation: String, isSecure: Bool) async throws(FileFailure) -> [String] {
+        var live = recentlyLive.withLock { $0.until > .now ? $0.members.filter { $0.id == node } : [] }
+        if live.isEmpty {
+            let status = await service.status()
+            let members = status.liveMembers(among: status.members.map(\.id))
+            recentlyLive.withLock { $0 = (members, .now + .seconds(1)) }
+            live = members.filter { $0.id == node }
+        }
+        return try await addresses(of: live, operation, isSecure: isSecure)
+    }
+
     private func addresses(of nodes: [NodeID], for request: APIRequest) async throws(FileFailure) -> [String] {
-        let members = await service.status().liveMembers(among: nodes)
-        let addresses = members.compactMap { $0.apiAddress(httpsOnly: request.isSecure) }
-        guard request.isSecure, addresses.isEmpty, !members.isEmpty else { return addresses }
+        try await addresses(of: service.status().liveMembers(among: nodes), request.request.method.rawValue, isSecure: request.isSecure)
+    }
+
+    /// Fails if the request arrived over TLS and none of the members has an HTTPS listener.
+    private func addresses(of members: [NodeStatus.Member], _ operation: String, isSecure: Bool) async throws(FileFailure) -> [String] {
+        let addresses = members.compactMap { $0.apiAddress(httpsOnly: isSecure) }
+        guard isSecure, addresses.isEmpty, !members.isEmpty else { return addresses }
         let records = await service.catalog().nodes.values
         let names: [String] = members.map { member in records.first { $0.id == member.id }?.name ?? "\(member.id)" }
-        throw .needsHTTPS(request.request.method.rawValue, nodes: names)
+        throw .needsHTTPS(operation, nodes: names)
     }
 
     /// The address of the file system's leader. Nil if this node leads, or knows no leader that is alive.
@@ -108,11 +123,16 @@ final class RequestRouter: Sendable {
         return found.isEmpty ? nil : found
     }
 
-    /// Whether the request's session was opened through this node, on a node that gossip has since declared dead. A client that sees only
-    /// this node would otherwise wait for the session for ever.
+    /// Whether the request's session is on another node, which gossip has declared dead. A client that sees only this node, or only a load
+    /// balancer, would otherwise wait for the session for ever.
     func hasLostSession(of request: APIRequest) async -> Bool {
-        guard let session = try? request.namedSession(), let holder = sessions.holder(of: session) else { return false }
+        guard let session = try? request.namedSession() else { return false }
         let status = await service.status()
+        if let node = try? request.namedNode(), node != status.node {
+            // A node that has just started may not have heard of the other yet.
+            return status.members.contains { $0.id == node } && status.liveMembers(among: [node]).isEmpty
+        }
+        guard let holder = sessions.holder(of: session) else { return false }
         return !status.liveMembers(among: status.members.map(\.id)).contains { $0.apiAddress(httpsOnly: false) == holder.address }
     }
 
@@ -149,6 +169,12 @@ extension NodeStatus {
 extension APIRequest {
     /// How often the request has been forwarded.
     var hops: Int { request.headers[.atollHops].flatMap { UInt8($0) }.map { Int($0) } ?? 0 }
+
+    func namedNode() throws(FileFailure) -> NodeID? {
+        guard let text = request.headers[.atollNode] else { return nil }
+        guard let number = UInt64(text) else { throw JSON.invalid(APIHeader.node, "must be the id of a node") }
+        return NodeID(number)
+    }
 
     /// The session in the path or the query. Nil if there is none or it is malformed, which the route's handler reports.
     func namedSession() throws(FileFailure) -> SessionID? {

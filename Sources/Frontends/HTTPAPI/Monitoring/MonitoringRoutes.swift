@@ -27,7 +27,7 @@ struct MonitoringRoutes: Sendable {
             APIRoute(
                 method: .get, path: "/readyz", name: "getReadiness",
                 about: "200 while the node is ready and reaches a majority of the catalog's voters, 503 otherwise. The body is one line.",
-                access: .open, gives: .text, otherStatuses: [(.serviceUnavailable, .text)]
+                access: .open, gives: .text, otherStatuses: [(.serviceUnavailable, .text)], followsNodeHeader: true
             ) { _ in
                 guard case .notReady(let reason) = await readiness.verdict() else { return .text("ready\n") }
                 var response = Response.text("not ready: \(reason)\n")

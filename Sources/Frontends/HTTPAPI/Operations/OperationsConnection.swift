@@ -36,6 +36,8 @@ final class OperationsConnection: ChannelDuplexHandler {
     /// For operations that are forwarded to another node.
     private let token: String
     private let tokenHash: Digest
+    /// The node that has the client's sessions, if a load balancer has connected it to another.
+    private let sessionNode: NodeID?
     private var principal: Principal
     private var decoder = FrameDecoder(limits: FrameLimits(header: APILimits.requestBytes, attachment: Int(APILimits.windowBytes)))
     /// Of the frame that is partly decoded.
@@ -51,7 +53,8 @@ final class OperationsConnection: ChannelDuplexHandler {
     private var waitsToRead = false
     private var isLeaving = false
 
-    init(_ gate: OperationsGate, _ principal: Principal, _ token: String, _ tokenHash: Digest) {
+    init(_ gate: OperationsGate, _ principal: Principal, _ token: String, _ tokenHash: Digest, sessionNode: NodeID?) {
+        self.sessionNode = sessionNode
         self.gate = gate
         self.principal = principal
         self.token = token
@@ -218,7 +221,8 @@ final class OperationsConnection: ChannelDuplexHandler {
         let finish = operation.rollbackTarget == nil ? respond : auditing(operation, in: session, then: respond)
         let giveUp =
             gate.forwarder.submit(
-                operation, session: session, payload: payload, within: within, token: token, isSecure: gate.isSecure, then: finish)
+                operation, session: session, on: sessionNode, payload: payload, within: within, token: token, isSecure: gate.isSecure,
+                then: finish)
             ?? gate.service.submit(operation, session: session, payload: payload, within: within, then: finish)
         pending[number]?.giveUp = giveUp
     }

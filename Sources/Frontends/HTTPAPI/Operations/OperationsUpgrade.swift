@@ -37,7 +37,7 @@ final class OperationsUpgrade: ChannelInboundHandler, RemovableChannelHandler {
         if let reads = gate.reads, head.asksForReads {
             beginReads(context, reads, authorization)
         } else {
-            beginOperations(context, authorization)
+            beginOperations(context, authorization, for: head.headers.first(name: APIHeader.node).flatMap { UInt64($0) }.map { NodeID($0) })
         }
     }
 
@@ -46,17 +46,19 @@ final class OperationsUpgrade: ChannelInboundHandler, RemovableChannelHandler {
         isInputClosed = true
     }
 
-    private func beginOperations(_ context: ChannelHandlerContext, _ authorization: String?) {
+    private func beginOperations(_ context: ChannelHandlerContext, _ authorization: String?, for named: NodeID?) {
         let hash = Authenticator.tokenHash(authorization)
         let token = String(authorization?.split(separator: " ", maxSplits: 1).last ?? "")
-        context.eventLoop.makeFutureWithTask { [gate] in await gate.authenticator.principal(tokenHash: hash) }
-            .assumeIsolated().whenSuccess { principal in
-                guard context.channel.isActive else { return }
-                guard let principal, let hash, !self.isInputClosed else { return self.passOn(context) }
-                let headers: HTTPHeaders = ["connection": "upgrade", "upgrade": OperationStream.upgrade]
-                let response = HTTPResponseHead(version: .http1_1, status: .switchingProtocols, headers: headers)
-                self.replaceHTTP(context, with: OperationsConnection(self.gate, principal, token, hash), after: response)
-            }
+        context.eventLoop.makeFutureWithTask { [gate] in (await gate.authenticator.principal(tokenHash: hash), await gate.forwarder.ownID())
+        }
+        .assumeIsolated().whenSuccess { principal, own in
+            guard context.channel.isActive else { return }
+            guard let principal, let hash, !self.isInputClosed else { return self.passOn(context) }
+            let headers: HTTPHeaders = ["connection": "upgrade", "upgrade": OperationStream.upgrade, APIHeader.node: String(own.rawValue)]
+            let response = HTTPResponseHead(version: .http1_1, status: .switchingProtocols, headers: headers)
+            let connection = OperationsConnection(self.gate, principal, token, hash, sessionNode: named == own ? nil : named)
+            self.replaceHTTP(context, with: connection, after: response)
+        }
     }
 
     private func beginReads(_ context: ChannelHandlerContext, _ server: DirectReadServer, _ authorization: String?) {

@@ -3,6 +3,7 @@ package import APISchema
 import Console
 import FileAPI
 import Foundation
+import Primitives
 import Synchronization
 
 /// Collects garbage and compacts on all nodes of a cluster at once.
@@ -101,7 +102,7 @@ package enum GarbageCollection {
         do throws(FileFailure) {
             report = try await client.startCollection()
             while report.isRunning, ContinuousClock.now < end {
-                progress.update(base.address, report)
+                progress.update(base, report)
                 try? await Task.sleep(for: .milliseconds(200))
                 report = try await client.collection()
             }
@@ -115,7 +116,7 @@ package enum GarbageCollection {
             report.state = error.code.isRetryable || error.code == .timedOut ? "unreachable" : "failed"
             report.failure = error.code == .notFound ? "the node runs an older version without this command" : error.cause
         }
-        progress.update(base.address, report)
+        progress.update(base, report)
         await client.shutdown()
         if let refusal { throw refusal }
         return report
@@ -129,10 +130,10 @@ private final class CollectionProgress: Sendable {
 
     init(nodes: Int) { self.nodes = nodes }
 
-    func update(_ address: String, _ report: CollectionReport) {
+    func update(_ client: APIClient, _ report: CollectionReport) {
         guard Terminal.errorIsTerminal else { return }
         let all = reports.withLock { reports -> [CollectionReport] in
-            reports[address] = report
+            reports["\(client.address) \(client.node?.rawValue ?? 0)"] = report
             return Array(reports.values)
         }
         let freed: UInt64 = all.reduce(0) { $0 + $1.freedBytes }

@@ -31,6 +31,8 @@ package struct ClusterNodes: Sendable {
         package let cluster: String
         package let catalog: [CatalogNodeReport]
         package let members: [MemberReport]
+        /// The nodes that are asked through the endpoint, which may be a load balancer, because their own addresses are out of reach.
+        var relayed: Set<UInt64> = []
     }
 
     package static func find(_ options: any ClusterSelection, _ operation: String) async throws -> ClusterNodes {
@@ -63,19 +65,21 @@ package struct ClusterNodes: Sendable {
         do {
             let nodes = try await telling(operation, to: remote) {
                 let report = try await client.status()
-                let catalog = try await client.nodes().filter { $0.state != "removed" }.sorted { $0.id < $1.id }
+                let answerer = client.directed(to: report.node)
+                let catalog = try await answerer.nodes().filter { $0.state != "removed" }.sorted { $0.id < $1.id }
                 guard !catalog.isEmpty else { throw withoutCatalog(report, remote, operation) }
-                let seen = Seen(
+                var seen = Seen(
                     by: catalog.first { $0.id == report.node }?.name ?? "\(report.node)", cluster: report.cluster, catalog: catalog,
-                    members: try await client.members())
+                    members: try await answerer.members())
+                seen.relayed = await relayed(seen, besides: report, through: answerer)
                 return ClusterNodes(
                     nodes: catalog.map { node in
                         func address(_ name: String) -> String { node.endpoints.first { $0.name == name }?.address ?? "-" }
                         let api = APIAddress.choose(from: node.endpoints, like: remote.address) ?? "-"
-                        // The node that was named is asked where it was found, whatever it calls itself.
                         return ClusterFile.Node(
                             id: node.id.rawValue, name: node.name, region: node.region.name, peer: address("peer"),
-                            gossip: address("gossip"), http: node.id == report.node ? remote.address : api, nfs: address("nfs"))
+                            gossip: address("gossip"), http: seen.relayed.contains(node.id.rawValue) ? remote.address : api,
+                            nfs: address("nfs"))
                     }, seen: seen, token: remote.token)
             }
             result = .success(nodes)
@@ -84,6 +88,24 @@ package struct ClusterNodes: Sendable {
         }
         await client.shutdown()
         return try result.get()
+    }
+
+    /// The node that has answered is one of them, whatever address it gives itself.
+    private static func relayed(_ seen: Seen, besides report: NodeReport, through client: APIClient) async -> Set<UInt64> {
+        await withTaskGroup(of: UInt64?.self) { group in
+            for member in seen.members where member.id != report.node && member.status == "alive" {
+                let address = APIAddress.choose(from: member.endpoints, like: client.address)
+                group.addTask {
+                    let isRelayed = try? await Bounded.run(.seconds(3)) {
+                        await client.isOnlyRoute(to: member.id, at: address, in: report.clusterID)
+                    }
+                    return isRelayed == true ? member.id.rawValue : nil
+                }
+            }
+            var relayed: Set<UInt64> = [report.node.rawValue]
+            for await case let node? in group { relayed.insert(node) }
+            return relayed
+        }
     }
 
     private static func withoutCatalog(_ report: NodeReport, _ remote: RemoteEndpoint, _ operation: String) -> CommandFailure {
@@ -161,7 +183,8 @@ package struct ClusterNodes: Sendable {
                 let mayBeReplaced = seen.map { !$0.members.contains { $0.id.rawValue == node.id && $0.status == "alive" } } ?? false
                 group.addTask {
                     let options = APIClientOptions(timeout: bound / 2, connectTimeout: .seconds(1), retryFor: .zero)
-                    let client = APIClient(address: address, token: token, options: options)
+                    let base = APIClient(address: address, token: token, options: options)
+                    let client = seen?.relayed.contains(node.id) == true ? base.directed(to: NodeID(node.id)) : base
                     let said: Said<Answer>
                     do {
                         said = try await Bounded.run(bound) { () async throws -> Said<Answer> in
@@ -173,7 +196,7 @@ package struct ClusterNodes: Sendable {
                     } catch {
                         said = Self.said(error)
                     }
-                    await client.shutdown()
+                    await base.shutdown()
                     return (node, said)
                 }
             }

@@ -110,7 +110,8 @@ final class WaitWatch: CallObserver {
     private func ask(_ call: PendingCall, _ waited: Duration) async -> WaitReport? {
         let options = APIClientOptions(timeout: .seconds(1), connectTimeout: .seconds(1), retryFor: .zero)
         let client = APIClient(address: address, token: token, options: options)
-        let waits = try? await Bounded.run(.seconds(2)) { try await client.waits() }
+        let asked = NodeRoutes.node(forPath: call.path, at: address).map(client.directed) ?? client
+        let waits = try? await Bounded.run(.seconds(2)) { try await asked.waits() }
         await client.shutdown()
         let seconds = waited.inMilliseconds / 1_000
         return (waits ?? []).filter { Self.concerns($0, call.path) }.min {
@@ -120,16 +121,9 @@ final class WaitWatch: CallObserver {
 
     /// A call names its session or its file system in the URL; one that names neither changes the catalog.
     static func concerns(_ wait: WaitReport, _ path: String) -> Bool {
-        let parts = path.split(separator: "?", maxSplits: 1)
-        let segments = (parts.first ?? "").split(separator: "/")
-        let query = parts.count > 1 ? parts[1].split(separator: "&") : []
-        func after(_ name: Substring) -> String? {
-            segments.firstIndex(of: name).flatMap { $0 + 1 < segments.count ? String(segments[$0 + 1]) : nil }
-        }
-        if let session = after("sessions") ?? query.first(where: { $0.hasPrefix("session=") }).map({ String($0.dropFirst(8)) }) {
-            return wait.session.map { "\($0.rawValue)" } == session
-        }
-        if let filesystem = after("filesystems") { return wait.filesystem?.description == filesystem }
+        if let session = NodeRoutes.session(inPath: path) { return wait.session == session }
+        let segments = path.prefix { $0 != "?" }.split(separator: "/").drop { $0 != "filesystems" }
+        if let filesystem = segments.dropFirst().first { return wait.filesystem?.description == String(filesystem) }
         return wait.filesystem == nil
     }
 }

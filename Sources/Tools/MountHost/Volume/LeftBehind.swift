@@ -37,11 +37,11 @@ extension MountRun {
         }
         warnAboutFailure()
         guard found.id.kind == .volume else {
-            if let left = MountRecord.left(point, of: name), let number = UInt64(left.session),
-                let address = try await address(of: left, connection)
+            if let left = MountRecord.left(point, of: name), let address = try await address(of: left, connection),
+                let session = left.session(through: address)
             {
                 // A node that does not respond ends the session by itself, once it is idle for long enough.
-                await nodes.node(address).close(SessionID(number))
+                await nodes.node(address).close(session)
             }
             return nil
         }

@@ -107,7 +107,7 @@ struct Leftover {
 
     /// Nil if the session has ended, or if it is out of reach and the journal has all that it has.
     private func liveStatus(on node: RegionNodes.Node, near: RegionNodes.Node) async throws(FileFailure) -> SessionStatus? {
-        guard let session = UInt64(record.session).map({ SessionID($0) }) else { return nil }
+        guard let session = record.session(through: node.address) else { return nil }
         let end = ContinuousClock.now + Self.silence
         while true {
             let failure: FileFailure
@@ -119,14 +119,12 @@ struct Leftover {
             if failure.has(.otherToken), journal != nil, record.tokenFile.flatMap({ try? TokenFile.first($0) }) == node.client.token {
                 return nil
             }
-            if failure.has(.sessionEnded) {
-                // Another node behind the same load balancer would report the session as ended.
-                guard let expected = record.node, case let found = try await node.identity().rawValue, found != expected,
-                    try await near.isAlive(where: { $0.id.rawValue == expected })
-                else { return nil }
-                throw FileFailure(.unavailable, operation: "recover", object: "session", cause: "another node answers at that address")
+            if failure.has(.sessionEnded) { return nil }
+            // If something answers at the address, it may be a load balancer, and the session's node is known only by its id.
+            let expected = (try? await node.identity()) == nil ? nil : record.node
+            guard try await near.isAlive(where: { $0.id.rawValue == expected || APIAddress.isAmong($0.endpoints, node.address) }) else {
+                return nil
             }
-            guard try await near.isAlive(where: { APIAddress.isAmong($0.endpoints, node.address) }) else { return nil }
             guard .now < end, failure.code != .permissionDenied, (try? await Task.sleep(for: .milliseconds(500))) != nil else {
                 throw failure
             }

@@ -93,11 +93,11 @@ struct MountedVolume {
     func giveBack() { _ = getxattr(point.path, Self.renewingAttribute, nil, 0) }
 
     func session(_ connection: Connection, _ operation: String) throws -> SessionID {
-        guard connection.client.address == record.address, let number = UInt64(record.session) else {
+        guard connection.client.address == record.address, let session = record.session(through: record.address) else {
             throw CommandFailure(
                 operation, point.path, "its session is on the node at \(record.address), not on \(connection.client.address)",
                 hint: "select that node with --endpoint")
         }
-        return SessionID(number)
+        return session
     }
 }
