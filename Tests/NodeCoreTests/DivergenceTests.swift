@@ -114,7 +114,7 @@ import Testing
 
     @Test func aConflictBelowTheCommitIndexHaltsOnlyThatReplica() throws {
         let record = try start()
-        let status = try #require(cluster.hosts[2].state.node.raft.status(record.group))
+        let status = try #require(cluster.hosts[2].state.node.groups.raft.status(record.group))
         let term = status.term + 1
         let append = RaftMessage.Append(
             term: term, previousIndex: status.commitIndex, previousTerm: term, commit: 0, stamp: 1, lease: 0, entries: [])

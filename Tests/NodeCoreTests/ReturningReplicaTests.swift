@@ -56,14 +56,14 @@ import Testing
         // The returning replica gets only the first entries, by which it is the only voter.
         cluster.stalls = { sender, message in
             guard sender == 1, case .raft(let batch) = message,
-                cluster.hosts[0].state.node.raft.configuration(of: record.group)?.voters == [NodeID(1)]
+                cluster.hosts[0].state.node.groups.raft.configuration(of: record.group)?.voters == [NodeID(1)]
             else {
                 return false
             }
             return batch.items.contains { $0.group == record.group }
         }
         try move(record.id, to: "us", cluster)
-        let isElected = cluster.run(for: .seconds(30)) { cluster.hosts[0].state.node.raft.leader(of: record.group) == NodeID(1) }
+        let isElected = cluster.run(for: .seconds(30)) { cluster.hosts[0].state.node.groups.raft.leader(of: record.group) == NodeID(1) }
         #expect(isElected == (mutant != nil))
         guard mutant == nil else { return }
         let report = cluster.hosts[0].state.recoveryReport

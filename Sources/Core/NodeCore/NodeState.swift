@@ -37,7 +37,7 @@ package struct NodeState {
         mover = ContentMover(settings)
         maintenance = ChunkMaintenance(settings)
         admission.fence(restored.fenced)
-        restore(restored)
+        for (id, log, machine) in restored.groups { node.groups.restore(id, log, machine) }
     }
 
     /// The host sets the wall clock periodically, because it may be stepped.
@@ -106,7 +106,7 @@ package struct NodeState {
         case .disowned(let peer): admission.wasDisowned(by: peer, &node)
         case .joinReply(let reply): if case .refused(let reason) = reply { node.emit(.publish(.fault(reason))) }
         case .handOver:
-            node.groupHost.beginHandOver()
+            node.groups.beginHandOver()
             handOver()
         case .timer(let key, let generation): timer(key, generation)
         case .logDurable, .logFailed, .snapshotSaved, .snapshotReceived, .snapshotSent: groupCompletion(event)

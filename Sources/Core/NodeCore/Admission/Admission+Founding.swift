@@ -79,7 +79,7 @@ extension Admission {
     }
 
     mutating func bindDirectory(_ node: inout NodeServices) {
-        guard node.isUnbound, let introduction = node.settings.introduction, node.raft.leader(of: .catalog) != nil,
+        guard node.isUnbound, let introduction = node.settings.introduction, node.groups.raft.leader(of: .catalog) != nil,
             shouldBindDirectory(now: node.now)
         else { return }
         node.changeCatalog(.registerNode(introduction, number: node.settings.id))

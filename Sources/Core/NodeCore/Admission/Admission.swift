@@ -69,7 +69,7 @@ struct Admission {
     mutating func noteCheck(now: Instant) { lastCheck = now }
 
     func checkInvariants(_ node: NodeServices) {
-        precondition(!isJoining || node.groups.isEmpty && node.requests.isEmpty, "a node takes part before it is admitted")
+        precondition(!isJoining || node.groups.keys.isEmpty && node.requests.isEmpty, "a node takes part before it is admitted")
         precondition(!fenced.contains(node.settings.id), "a node has fenced itself")
     }
 }

@@ -11,24 +11,20 @@ extension NodeState {
         guard let machine = node.groups.with(id, { $0.boxedMachine }) else { return }
         let token = node.requests.makeToken()
         let wanted = node.targets(of: id)
-        node.groupHost.applying[id] = PendingEntry(token: token, entry: entry, following: following)
+        node.groups.beginApplying(PendingEntry(token: token, entry: entry, following: following), to: id)
         node.emit(.job(token) { .applied(id, AppliedEntry(entry, on: machine.value, targets: wanted)) })
     }
 
     mutating func finishApplying(_ applied: AppliedEntry, to id: GroupID, token: WaitToken) {
         // The replica may have been removed, or replaced by a snapshot.
-        guard let pending = node.groupHost.applying[id], pending.token == token, let before = node.groups.with(id, { $0.boxedMachine })
+        guard let pending = node.groups.applying[id], pending.token == token, let before = node.groups.with(id, { $0.boxedMachine })
         else {
             return node.discard(applied)
         }
-        _ = node.groupHost.applying.remove(id)
+        node.groups.endApplying(to: id)
         let entry = pending.entry
         if case .success = applied.outcome {
-            _ = node.groups.update(id) {
-                $0.machine = applied.machine
-                $0.applied = entry.index
-                $0.snapshots.noteApplied(bytes: entry.payload.count)
-            }
+            _ = node.groups.update(id) { $0.adopt(applied.machine, after: entry) }
             if let earlier = before.value.files?.namespace.version {
                 VolumeCommitter.saveResultOfPendingCommit(in: id, after: earlier, &volumes, node)
             }
@@ -114,12 +110,12 @@ extension NodeState {
         }
         node.counters.entriesApplied += 1
         node.answerDigestWaits(of: id)
-        if node.settings.revealsAppliedEntries { node.groupHost.appliedEntries.append((group: id, entry: entry)) }
+        if node.settings.revealsAppliedEntries { node.groups.reveal(entry, of: id) }
         if let waiting = node.groups.update(id, { $0.proposals.takeApplied(entry.index) }) ?? nil {
             if waiting.term == entry.term, let reply {
                 node.answerProposer(waiting.who, reply, timing: node.timing(waiting, entry.index, of: id))
             } else {
-                node.answerProposer(waiting.who, .notLeader(node.groups.with(id) { $0.leader } ?? nil))
+                node.answerProposer(waiting.who, .notLeader(node.groups.leader(of: id)))
             }
         }
         if let reply, case .applied(_, let result) = reply, node.isLarge(result: result) {
@@ -138,7 +134,7 @@ extension NodeState {
         VolumeCommitter.followWriters(of: id, &volumes, &node)
         answerAppliedWaits()
         if id == .catalog { catalogApplied(whole: isReplaced) } else { ProgressReporter.report(id, &node) }
-        if !node.groupHost.applying.contains(id) { saveSnapshotIfDue(id) }
+        if !node.groups.applying.contains(id) { saveSnapshotIfDue(id) }
     }
 
     /// Answers the `awaitApplied` calls whose index is now applied and durable here.
@@ -150,12 +146,7 @@ extension NodeState {
 
     private mutating func wakeAppliedWaits(_ id: GroupID) {
         guard node.groups.with(id, { !$0.appliedWaits.isEmpty }) == true else { return }
-        let ready = node.groups.update(id) { group in
-            let applied = group.applied
-            defer { group.appliedWaits.removeAll { $0.index <= applied } }
-            return group.appliedWaits.filter { $0.index <= applied }
-        }
-        for wait in ready ?? [] { node.resolve(wait.token, .done) }
+        for token in node.groups.update(id, { $0.takeWaits(satisfied: true) }) ?? [] { node.resolve(token, .done) }
     }
 
     private mutating func saveSnapshotIfDue(_ id: GroupID) {
@@ -165,7 +156,7 @@ extension NodeState {
                 byteLimit: node.settings.snapshotBytes)
         }
         guard isDue == true, let group = node.groups[id] else { return }
-        guard let metadata = node.raft.snapshotMetadata(of: id, at: group.applied) else { return }
+        guard let metadata = node.groups.raft.snapshotMetadata(of: id, at: group.applied) else { return }
         _ = node.groups.update(id) { $0.snapshots.beginSaving() }
         // Digests are cached in pages that the copy shares; they are computed here, so that encoding it
         // on another thread only reads them.
@@ -177,7 +168,7 @@ extension NodeState {
         switch event {
         case .logDurable(let token):
             driveRaft(.persisted(token: token))
-            node.groupHost.noteSynced(&node.groups, node.raft, now: node.now)
+            node.groups.noteSynced(now: node.now)
             answerAppliedWaits()
         case .logFailed(_, let reason):
             // Nothing was acknowledged that is not durable; a node whose log fails must not go on.
@@ -190,21 +181,15 @@ extension NodeState {
             }
         case .snapshotReceived(let id, let metadata, let machine):
             guard let applied = node.groups.with(id, { $0.applied }), metadata.index > applied, node.halt(of: id) == nil else { return }
-            guard !node.groupHost.departing.contains(id) else { return node.discard(machine) }
-            if let pending = node.groupHost.applying[id], metadata.index <= pending.lastIndex {
+            guard !node.groups.departing.contains(id) else { return node.discard(machine) }
+            if let pending = node.groups.applying[id], metadata.index <= pending.lastIndex {
                 // Raft has handed these entries over already, so it only acknowledges the snapshot.
                 node.discard(machine)
                 return driveRaft(.group(id, .snapshotReceived(metadata)))
             }
-            _ = node.groupHost.applying.remove(id)
+            node.groups.endApplying(to: id)
             discardMachine(of: id)
-            _ = node.groups.update(id) {
-                $0.restart(from: machine, members: metadata.configuration.members)
-                $0.applied = metadata.index
-                $0.snapshots.noteReceived(index: metadata.index, size: machine.loadedBytes)
-                $0.configuration = metadata.configuration
-                ($0.lag.incoming, $0.lag.awaited) = (OrderedTable(), OrderedTable())
-            }
+            _ = node.groups.update(id) { $0.install(machine, metadata) }
             driveRaft(.group(id, .snapshotReceived(metadata)))
             node.answerDigestWaits(of: id)
             // The chunks of the entries that the snapshot covers were never adopted.

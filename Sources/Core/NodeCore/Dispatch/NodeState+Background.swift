@@ -40,7 +40,7 @@ extension NodeState {
         case .volumes(let task): volumes.finish(task, failure, progress, &node)
         case .maintenance(let task): maintenance.finish(task, failure, progress, &node)
         case .admission(.bootstrap):
-            if failure != nil, node.groups.with(.catalog, { $0.isLeader }) == true { admission.bootstrapIfNeeded(&node) }
+            if failure != nil, node.groups.leads(.catalog) { admission.bootstrapIfNeeded(&node) }
         case .admission(.admit(let token, _)): if let failure { node.emit(.answerJoin(token, .later(failure.cause))) }
         case .propose, .changeCatalog: break
         case .checkCatalog: endCatalogCheck(hasSucceeded: failure == nil)

@@ -6,29 +6,29 @@ import Primitives
 // Begins changes of the catalog, and keeps this node's replicas and sessions in line with the applied catalog.
 extension NodeState {
     mutating func beginCatalogCheck() {
-        if node.groupHost.catalogChecks.begin() { begin(.background(.checkCatalog), deadline: node.now + .seconds(10)) }
+        if node.groups.catalogChecks.begin() { begin(.background(.checkCatalog), deadline: node.now + .seconds(10)) }
     }
 
     mutating func endCatalogCheck(hasSucceeded: Bool) {
-        node.groupHost.catalogChecks.end(hasSucceeded: hasSucceeded)
+        node.groups.catalogChecks.end(hasSucceeded: hasSucceeded)
         if hasSucceeded { continueDepartures() }
     }
 
     /// Runs every second, and after each check of the catalog.
     mutating func continueDepartures() {
-        guard !node.groupHost.departing.isEmpty, node.halt(of: .catalog) == nil else { return }
-        for group in node.groupHost.departing.groups { if let record = node.catalog.filesystem(of: group) { follow(record) } }
+        guard !node.groups.departing.isEmpty, node.halt(of: .catalog) == nil else { return }
+        for group in node.groups.departing.groups { if let record = node.catalog.filesystem(of: group) { follow(record) } }
     }
 
     mutating func endSuccessorQuery(of group: GroupID, heldThrough index: UInt64?) {
-        node.groupHost.departing.endQuery(group, heldThrough: index)
+        node.groups.departing.endQuery(group, heldThrough: index)
         if index != nil, node.halt(of: .catalog) == nil, let record = node.catalog.filesystem(of: group) { follow(record) }
     }
 
     /// Removes the replicas of deleted file systems. A group that the catalog does not list was purged if its id has been allocated,
     /// because ids are never reused.
     private mutating func removeDeletedGroups(among ids: [GroupID], _ state: CatalogState) {
-        for id in ids where id != .catalog && (node.groups.contains(id) || node.groupHost.tombstones.contains(id)) {
+        for id in ids where id != .catalog && (node.groups.contains(id) || node.groups.tombstones.contains(id)) {
             if let isStored = state.with(id, { $0.isStored }) {
                 if isStored { continue }
             } else if id.rawValue >= state.nextGroup {
@@ -83,7 +83,7 @@ extension NodeState {
             for (_, record) in state.filesystems { follow(record) }
             // A group that the catalog does not know yet is kept: after a restart the tail of the catalog's log is applied only once a
             // leader is known. A group is removed only when the catalog shows that it is deleted.
-            removeDeletedGroups(among: node.groups.keys + node.groupHost.tombstones.keys, state)
+            removeDeletedGroups(among: node.groups.keys + node.groups.tombstones.keys, state)
             endSessionsOfDeleted(state)
         } else if !touches.groups.isEmpty {
             let touched = Set(touches.groups).sorted()
@@ -100,16 +100,16 @@ extension NodeState {
     /// Starts, removes or updates this node's replica of one file system.
     mutating func follow(_ record: FilesystemRecord) {
         // A halted replica has left Raft, and must not be started again.
-        let running = node.raft.contains(record.group) || node.halt(of: record.group) != nil
+        let running = node.groups.raft.contains(record.group) || node.halt(of: record.group) != nil
         let planned = record.isStored && record.plan.contains(node.settings.id)
         // A replica that the plan has dropped stays until the group has settled: its vote and its chunks may be needed until then.
-        let leaving = record.isStored && !record.isSettled && (running || node.groupHost.hasRestored(record.group))
+        let leaving = record.isStored && !record.isSettled && (running || node.groups.hasRestored(record.group))
         // A diverged replica starts only to halt again, which reports it and keeps it from being deleted.
-        let isWanted = planned || leaving || record.isStored && node.groupHost.hasRestoredDiverged(record.group)
-        if isWanted, !running, !node.isUnbound || node.groupHost.hasRestored(record.group) { startGroup(record) }
+        let isWanted = planned || leaving || record.isStored && node.groups.hasRestoredDiverged(record.group)
+        if isWanted, !running, !node.isUnbound || node.groups.hasRestored(record.group) { startGroup(record) }
         // A replica that was restored from disk and never started is removed too; nothing else would remove it.
         if planned || leaving {
-            node.groupHost.departing.end(record.group)
+            node.groups.departing.end(record.group)
         } else if !record.isStored {
             removeDestroyedGroup(record.group)
         } else if node.groups.contains(record.group), node.depart(record.group) {

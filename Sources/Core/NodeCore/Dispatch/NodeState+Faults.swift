@@ -82,7 +82,7 @@ extension NodeState {
     }
 
     private mutating func preferWorkingLeaders() {
-        for id in node.groups.keys where node.raft.contains(id) {
+        for id in node.groups.keys where node.groups.raft.contains(id) {
             if let record = node.catalog.filesystem(of: id) { preferLeaders(record) }
         }
     }
@@ -91,7 +91,7 @@ extension NodeState {
     private mutating func shedLeaderships() {
         guard node.isDiskStalled || node.isSlow(node.settings.id) else { return }
         for id in node.groups.keys(where: { $0.isLeader }) {
-            guard let status = node.raft.status(id), status.role == .leader, status.transferTarget == nil else { continue }
+            guard let status = node.groups.raft.status(id), status.role == .leader, status.transferTarget == nil else { continue }
             let voters = status.configuration.voters
             guard voters.count(where: node.isBetterOff) * 2 > voters.count, let heir = node.heir(of: id, status) else { continue }
             if node.isBetterOff(heir) { driveRaft(.group(id, .transferLeadership(to: heir))) }

@@ -8,10 +8,10 @@ extension NodeState {
     /// Transfers each group led here to the most up-to-date voter, preferably in the leader's region. It repeats until no such group is
     /// left; the host bounds the wait.
     mutating func handOver() {
-        guard node.groupHost.isHandingOver else { return }
+        guard node.groups.isHandingOver else { return }
         var isOver = true
         for (id, hosted) in node.groups where hosted.isLeader {
-            guard let status = node.raft.status(id), status.role == .leader else { continue }
+            guard let status = node.groups.raft.status(id), status.role == .leader else { continue }
             guard status.transferTarget == nil else {
                 isOver = false
                 continue
@@ -21,7 +21,7 @@ extension NodeState {
             driveRaft(.group(id, .transferLeadership(to: heir)))
         }
         if isOver {
-            node.groupHost.endHandOver()
+            node.groups.endHandOver()
             node.emit(.publish(.handedOver))
         } else {
             node.emit(.startTimer(.handOver, generation: 0, at: node.now + .milliseconds(50)))

@@ -46,7 +46,7 @@ extension NodeState {
         Expiry.expireUploads(&node)
         ProgressReporter.tick(&node)
         VolumeCommitter.beginBackgroundCommits(&volumes, &node)
-        if node.groups.with(.catalog, { $0.isLeader }) == true, node.catalog.hasRunningApps {
+        if node.groups.leads(.catalog), node.catalog.hasRunningApps {
             Expiry.expireApps(&node)
             if seconds % 60 == 0 { Expiry.forgetOldTokens(&node) }
         }
@@ -65,8 +65,8 @@ extension NodeState {
     /// Runs every second, and checks every five seconds that this node is still a member.
     private mutating func checkMembership() {
         guard let introduction = node.settings.introduction else { return }
-        if !node.groupHost.catalogWasKnown, node.knowsCatalog {
-            node.groupHost.noteCatalogKnown()
+        if !node.groups.catalogWasKnown, node.knowsCatalog {
+            node.groups.noteCatalogKnown()
             catalogApplied(whole: true)
         }
         guard admission.isCheckDue(now: node.now), !admission.reportRemoval(&node) else { return }

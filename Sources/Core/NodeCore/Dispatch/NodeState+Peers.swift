@@ -112,14 +112,14 @@ extension NodeState {
     /// A group that has moved away and returns finds empty replicas on its former voters. A voter that slept through both moves would
     /// count their votes under its old configuration. No present configuration needs them: a new voter has entries before it is promoted.
     private func asksForForgottenVote(_ item: RaftBatch.Item) -> Bool {
-        guard case .vote = item.message, item.group != .catalog, node.raft.lastIndex(of: item.group) == 0 else { return false }
+        guard case .vote = item.message, item.group != .catalog, node.groups.raft.lastIndex(of: item.group) == 0 else { return false }
         return node.withRecord(of: item.group) { $0.settledPlan > 1 && !($0.isSettled && $0.plan.isVoter(node.settings.id)) } == true
     }
 
     mutating func receive(_ message: Message, from: NodeID, attachment: Payload?) {
         switch message {
         case .raft(var batch):
-            if !node.groupHost.departing.isEmpty { batch.items.removeAll { node.groupHost.departing.contains($0.group) } }
+            if !node.groups.departing.isEmpty { batch.items.removeAll { node.groups.departing.contains($0.group) } }
             if batch.items.contains(where: asksForForgottenVote) { batch.items.removeAll(where: asksForForgottenVote) }
             driveRaft(.batch(from: from, batch))
         case .answer(let id, let answer): node.received(answer, to: id, from: from, attachment: attachment)

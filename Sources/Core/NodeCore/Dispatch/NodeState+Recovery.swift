@@ -8,17 +8,17 @@ extension NodeState {
     package var recoveryReport: RecoveryReport {
         let hosted = node.groups.keys.filter { node.withRecord(of: $0) { $0.isStored } != false }
         var replicas = hosted.map {
-            RecoveryReport.Replica(group: $0, position: node.raft.position(of: $0), lastChange: lastChange(of: $0))
+            RecoveryReport.Replica(group: $0, position: node.groups.raft.position(of: $0), lastChange: lastChange(of: $0))
         }
         // A rebuild must use a later term than any tombstone.
-        for (group, tombstone) in node.groupHost.tombstones {
+        for (group, tombstone) in node.groups.tombstones {
             replicas.append(RecoveryReport.Replica(group: group, position: ReplicaPosition(tombstone: tombstone), lastChange: nil))
         }
         return RecoveryReport(node: node.settings.id, replicas: replicas)
     }
 
     private func lastChange(of group: GroupID) -> WallTime? {
-        guard let payload = node.raft.lastCommand(of: group) else {
+        guard let payload = node.groups.raft.lastCommand(of: group) else {
             return node.groups.with(group) { $0.filesystem?.kind == .volume ? $0.machine.files?.namespace.history.latest.time : nil } ?? nil
         }
         return group == .catalog ? (try? CatalogCommand(xdr: payload))?.at : (try? FilesCommand(xdr: payload))?.at

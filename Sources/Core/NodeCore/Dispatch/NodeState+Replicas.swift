@@ -3,7 +3,7 @@ import Consensus
 import FileAPI
 import Primitives
 
-// The life cycle of this node's replicas: restoring, starting and removing them, and changes of their Raft role.
+// The life cycle of this node's replicas: starting and removing them, and changes of their Raft role.
 extension NodeState {
     /// The catalog's group spans all regions, and every node has a replica.
     private func initialCatalogConfiguration() -> RaftConfiguration {
@@ -13,28 +13,10 @@ extension NodeState {
         return RaftConfiguration(voters: plan.voters.map(\.node), learners: plan.learners.map(\.node))
     }
 
-    mutating func restore(_ restored: Restored) {
-        for (id, raft, machine) in restored.groups {
-            guard !raft.isTombstone else {
-                node.groupHost.tombstones[id] = raft.hardState
-                continue
-            }
-            node.groups[id] = HostedGroup(
-                id: id, filesystem: machine?.filesystem, machine: machine ?? GroupMachine(), applied: raft.snapshot?.index ?? 0,
-                configuration: raft.snapshot?.configuration ?? raft.initialConfiguration, snapshotIndex: raft.snapshot?.index ?? 0)
-            _ = node.groups.update(id) { $0.lag.restoredCommit = min(raft.hardState.commit, raft.entries.last?.index ?? 0) }
-            node.groupHost.restore(id, raft)
-        }
-    }
-
     /// Starts the catalog's replica. A file system's replica starts once the applied catalog has its record, and so its configuration.
     mutating func startGroups() {
-        if node.groups[.catalog] == nil {
-            node.groups[.catalog] = HostedGroup(
-                id: .catalog, filesystem: nil, machine: GroupMachine(), applied: 0, configuration: initialCatalogConfiguration(),
-                snapshotIndex: 0)
-        }
-        let raft = node.groupHost.takeInitialState(.catalog, configuration: initialCatalogConfiguration())
+        let configuration = initialCatalogConfiguration()
+        let raft = node.groups.add(.catalog, of: nil, empty: GroupMachine(), configuration: configuration)
         _ = node.groups.update(.catalog) { $0.lag.isReplaying = raft.hardState.floor != nil }
         addToRaft(.catalog, raft)
         if raft.hardState.divergedAt == nil { catalogApplied(whole: true) }
@@ -42,11 +24,11 @@ extension NodeState {
 
     private mutating func addToRaft(_ id: GroupID, _ restored: RaftRestored) {
         if let index = restored.hardState.divergedAt {
-            _ = node.groups.update(id) { ($0.tombstone, $0.isHaltRecorded) = (restored.tombstone, true) }
+            _ = node.groups.update(id) { $0.restoreHalt(from: restored) }
             return haltReplica(GroupHalt(group: id, index: index, cause: .diverged))
         }
         var out: [MultiRaftEffect] = []
-        node.raft.addGroup(id, restored: restored, now: node.now, into: &out)
+        node.groups.startRaft(id, from: restored, now: node.now, into: &out)
         interpret(&out)
         node.emit(.publish(.groupStarted(id, node.groups.with(id) { $0.filesystem } ?? nil)))
     }
@@ -55,12 +37,8 @@ extension NodeState {
     mutating func startGroup(_ record: FilesystemRecord) {
         let configuration = foundingConfiguration(record)
         let empty: GroupMachine = GroupMachine(files: record, settings: node.settings)
-        if !node.groups.contains(record.group) {
-            node.groups[record.group] = HostedGroup(
-                id: record.group, filesystem: record.id, machine: empty, applied: 0, configuration: configuration, snapshotIndex: 0)
-        }
-        let isLate = record.planRevision > 1 && !node.groupHost.hasRestored(record.group)
-        let restored = node.groupHost.takeInitialState(record.group, configuration: configuration)
+        let isLate = record.planRevision > 1 && !node.groups.hasRestored(record.group)
+        let restored = node.groups.add(record.group, of: record.id, empty: empty, configuration: configuration)
         _ = node.groups.update(record.group) {
             $0.filesystem = record.id
             $0.lag.isReplaying = isLate || restored.hardState.floor != nil
@@ -73,29 +51,26 @@ extension NodeState {
 
     mutating func saveCommits() {
         var out: [MultiRaftEffect] = []
-        node.raft.saveCommits(into: &out)
+        node.groups.saveCommits(into: &out)
         interpret(&out)
     }
 
     mutating func leaveRaft(_ id: GroupID) {
         var out: [MultiRaftEffect] = []
-        _ = node.groupHost.applying.remove(id)
-        node.raft.removeGroup(id, into: &out)
+        node.groups.stopRaft(id, into: &out)
         interpret(&out)
     }
 
     /// Deletes a replica whose file system lives on elsewhere.
     mutating func removeMovedGroup(_ id: GroupID) {
-        let unstarted = node.groupHost.takeRestored(id)?.tombstone
-        let tombstone = node.raft.tombstone(of: id) ?? node.groups[id]?.tombstone ?? unstarted
+        let tombstone = node.groups.prepareRemoval(id)
         let keepsTombstone = node.supports(.tombstones) && node.settings.raft.mutant != .returningReplicaForgets
         removeGroup(id, leaving: keepsTombstone ? tombstone : nil)
     }
 
     /// Deletes the replica or the tombstone of a file system that has been destroyed.
     mutating func removeDestroyedGroup(_ id: GroupID) {
-        _ = node.groupHost.takeRestored(id)
-        if node.groupHost.tombstones.remove(id) != nil { node.emit(.removeGroup(id, leaving: nil)) }
+        if node.groups.forget(id) { node.emit(.removeGroup(id, leaving: nil)) }
         if node.groups.contains(id) { removeGroup(id, leaving: nil) }
     }
 
@@ -103,7 +78,7 @@ extension NodeState {
         node.wakeWatchers(of: id)
         maintenance.replicaRemoved(id, node)
         discardMachine(of: id)
-        guard let group = node.groups.remove(id) else { return }
+        guard let group = node.groups.beginRemoval(id) else { return }
         leaveRaft(id)
         let isDeleted = group.filesystem.flatMap { node.catalogRecord($0) }?.isStored != true
         for who in group.proposals.proposers {
@@ -112,8 +87,7 @@ extension NodeState {
         for wait in group.appliedWaits { node.resolve(wait.token, .failed(isDeleted ? gone(group) : moved(group))) }
         rebalancer.endFill(id)
         surveyor.forget(id)
-        node.groupHost.departing.end(id)
-        node.groupHost.tombstones[id] = tombstone
+        node.groups.endRemoval(id, leaving: tombstone)
         node.emit(.removeGroup(id, leaving: tombstone))
         node.emit(.publish(.groupRemoved(id)))
     }
@@ -133,7 +107,7 @@ extension NodeState {
     mutating func driveRaft(_ event: MultiRaftEvent) {
         var out: [MultiRaftEffect] = []
         node.deferred.swapSpare(&out)
-        node.raft.handle(event, now: node.now, into: &out)
+        node.groups.handle(event, now: node.now, into: &out)
         interpret(&out)
         node.deferred.swapSpare(&out)
     }
@@ -151,19 +125,15 @@ extension NodeState {
     }
 
     mutating func interpretPostponed() {
-        guard !node.postponedRaftEffects.isEmpty else { return }
-        var postponed = exchange(&node.postponedRaftEffects, with: [])
+        guard !node.groups.postponedEffects.isEmpty else { return }
+        var postponed = node.groups.takePostponed()
         interpret(&postponed)
     }
 
     mutating func roleChanged(_ id: GroupID, _ role: RaftRole, _ term: UInt64, _ leader: NodeID?) {
         // Raft may have reported a role together with the entry that halted the replica.
         guard node.halt(of: id) == nil else { return }
-        let wasLeader = node.groups.update(id) { group in
-            defer { (group.role, group.term, group.leader) = (role, term, leader) }
-            return group.isLeader
-        }
-        guard let wasLeader else { return }
+        guard let wasLeader = node.groups.update(id, { $0.changeRole(to: role, term: term, leader: leader) }) else { return }
         node.emit(.publish(.roleChanged(id, role: role.word, term: term, leader: leader)))
         if wasLeader, role != .leader { lostLeadership(id, leader) }
         if role == .leader { gainedLeadership(id) }
@@ -186,7 +156,7 @@ extension NodeState {
 
     private mutating func gainedLeadership(_ id: GroupID) {
         fileLeader.renewAllLeases(of: id, node)
-        let (last, check) = (node.raft.lastIndex(of: id) ?? 0, node.groupHost.catalogChecks.next)
+        let (last, check) = (node.groups.raft.lastIndex(of: id) ?? 0, node.groups.catalogChecks.next)
         _ = node.groups.update(id) { group in
             group.catalogCheck = check
             group.uploadPartsThrough = last
@@ -200,7 +170,7 @@ extension NodeState {
     /// The initial configuration of a group's log. After a change of plan it is empty, and the replica learns it from the entry that the
     /// first leader wrote. With the founding plan, several empty replicas could elect a leader that lacks committed entries.
     private func foundingConfiguration(_ record: FilesystemRecord) -> RaftConfiguration {
-        guard record.planRevision == 1, !node.groupHost.wasReplanned(record.group) else { return .empty }
+        guard record.planRevision == 1, !node.groups.wasReplanned(record.group) else { return .empty }
         return RaftConfiguration(voters: record.foundingPlan.voters.map(\.node), learners: record.foundingPlan.learners.map(\.node))
     }
 

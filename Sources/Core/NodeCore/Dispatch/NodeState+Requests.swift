@@ -34,7 +34,7 @@ extension NodeState {
             if node.requests.hasDeferredResults {
                 for end in node.requests.takeDeferredResults() { node.resolve(end.token, end.value) }
             }
-        } while node.requests.hasRunnable || node.calls.hasUnsent || mover.hasRelays || !node.postponedRaftEffects.isEmpty
+        } while node.requests.hasRunnable || node.calls.hasUnsent || mover.hasRelays || !node.groups.postponedEffects.isEmpty
         node.deferred.flush(into: &node.effects)
     }
 

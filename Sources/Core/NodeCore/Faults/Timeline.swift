@@ -97,7 +97,7 @@ extension NodeServices {
 
     /// A node without a majority cannot tell whether it is cut off or its peers are down, so it blames none of them.
     private mutating func currentConditions() -> [Timeline.Condition] {
-        let leader = groups.with(.catalog) { $0.leader } ?? nil
+        let leader = groups.leader(of: .catalog)
         let hasLeader = leader.map { swim.isPresent($0) } ?? false
         timeline.secondsWithoutLeader = hasLeader ? 0 : timeline.secondsWithoutLeader + 1
         var current = stalledNodes.map(Timeline.Condition.stalledDisk) + slowDisks.nodes.map(Timeline.Condition.slowDisk)

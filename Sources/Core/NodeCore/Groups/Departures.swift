@@ -53,14 +53,14 @@ struct Departures {
 extension NodeServices {
     /// Cuts a replica off from its group. Returns true once it may be deleted; until then, call it again every second.
     mutating func depart(_ group: GroupID) -> Bool {
-        let check = groupHost.departing.begin(group, nextCheck: groupHost.catalogChecks.next)
+        let check = groups.departing.begin(group, nextCheck: groups.catalogChecks.next)
         // No successor can hold what a diverged replica has committed.
-        guard halt(of: group)?.hasDiverged != true, groupHost.catalogChecks.hasPassed(check) else { return false }
+        guard halt(of: group)?.hasDiverged != true, groups.catalogChecks.hasPassed(check) else { return false }
         let known = groups.with(group) { max($0.applied, $0.lag.restoredCommit, $0.halt?.index ?? 0) } ?? 0
-        let committed = max(known, raft.status(group)?.commitIndex ?? 0)
-        if groupHost.departing.isHeld(group, through: committed) || settings.raft.mutant == .returningReplicaForgets { return true }
-        if groupHost.departing.beginQuery(group), startTask(.querySuccessors(group, index: committed), within: .seconds(10)) != nil {
-            groupHost.departing.endQuery(group, heldThrough: nil)
+        let committed = max(known, groups.raft.status(group)?.commitIndex ?? 0)
+        if groups.departing.isHeld(group, through: committed) || settings.raft.mutant == .returningReplicaForgets { return true }
+        if groups.departing.beginQuery(group), startTask(.querySuccessors(group, index: committed), within: .seconds(10)) != nil {
+            groups.departing.endQuery(group, heldThrough: nil)
         }
         return false
     }

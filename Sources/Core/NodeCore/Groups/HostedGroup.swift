@@ -5,7 +5,6 @@ import Primitives
 
 /// A replica of a group on this node: its state machine, who leads it, and what waits for it.
 struct HostedGroup {
-
     let id: GroupID
     /// Nil for the catalog, and for what the disk held until the catalog has named it.
     var filesystem: FilesystemID? {
@@ -21,14 +20,14 @@ struct HostedGroup {
     private(set) var progress: VolumeProgress?
     /// The other replicas have not been told so.
     private(set) var hasNews = false
-    var applied: UInt64
-    var role = RaftRole.follower
-    var term: UInt64 = 0
-    var leader: NodeID?
+    private(set) var applied: UInt64
+    private(set) var role = RaftRole.follower
+    private(set) var term: UInt64 = 0
+    private(set) var leader: NodeID?
     var configuration: RaftConfiguration
     var proposals = ProposalTable()
     /// Steps that wait until an index is applied.
-    var appliedWaits: [(index: UInt64, token: WaitToken)] = []
+    private(set) var appliedWaits: [(index: UInt64, token: WaitToken)] = []
     var snapshots: SnapshotSchedule
     /// What is applied here was the newest at this moment, or newer things are applied since.
     var freshAsOf: Instant?
@@ -42,13 +41,13 @@ struct HostedGroup {
     var planRevision: UInt64 = 0
     var preferredLeaders: [NodeID] = []
     /// Set when the replica has halted. Raft no longer hosts the group then.
-    var halt: GroupHalt?
+    private(set) var halt: GroupHalt?
     /// The halt was read from the log, so the cluster's feature level allows tombstones.
-    var isHaltRecorded = false
+    private(set) var isHaltRecorded = false
     /// The digest that this replica has last reported for a check.
     var reportedDigest: (index: UInt64, digest: Digest)?
     /// The tombstone that a halted replica would leave.
-    var tombstone: HardState?
+    private(set) var tombstone: HardState?
     /// At the leader: no entry after this index stages a part of an upload.
     var uploadPartsThrough: UInt64 = 0
     /// At the leader: the check of the catalog that a change of the membership waits for.
@@ -79,6 +78,44 @@ struct HostedGroup {
         reportedDigest = nil
         lag.joinedAt = OrderedTable()
         noteMembers(members)
+    }
+
+    /// Replaces the state with a snapshot from the leader.
+    mutating func install(_ machine: GroupMachine, _ metadata: SnapshotMetadata) {
+        restart(from: machine, members: metadata.configuration.members)
+        (applied, configuration) = (metadata.index, metadata.configuration)
+        snapshots.noteReceived(index: metadata.index, size: machine.loadedBytes)
+        (lag.incoming, lag.awaited) = (OrderedTable(), OrderedTable())
+    }
+
+    /// Takes the machine to which a job has applied the next entry.
+    mutating func adopt(_ machine: GroupMachine, after entry: RaftEntry) {
+        self.machine = machine
+        applied = entry.index
+        snapshots.noteApplied(bytes: entry.payload.count)
+    }
+
+    /// Returns whether the replica has led until now.
+    mutating func changeRole(to role: RaftRole, term: UInt64, leader: NodeID?) -> Bool {
+        defer { (self.role, self.term, self.leader) = (role, term, leader) }
+        return isLeader
+    }
+
+    mutating func keepTombstone(_ tombstone: HardState) { self.tombstone = tombstone }
+    mutating func restoreHalt(from log: RaftRestored) { (tombstone, isHaltRecorded) = (log.tombstone, true) }
+
+    /// Returns the steps that wait for entries which the replica will now never apply.
+    mutating func stop(_ halt: GroupHalt) -> [WaitToken] {
+        self.halt = halt
+        return takeWaits(satisfied: false)
+    }
+
+    mutating func addWait(_ token: WaitToken, for index: UInt64) { appliedWaits.append((index, token)) }
+
+    mutating func takeWaits(satisfied: Bool) -> [WaitToken] {
+        let applied = applied
+        defer { appliedWaits.removeAll { ($0.index <= applied) == satisfied } }
+        return appliedWaits.filter { ($0.index <= applied) == satisfied }.map { $0.token }
     }
 
     private mutating func noteMembers(_ members: [NodeID]) {
@@ -156,14 +193,5 @@ extension RaftRole {
         case .candidate: "candidate"
         case .leader: "leader"
         }
-    }
-}
-
-extension RaftRestored {
-    /// The same, for a group that began with this configuration.
-    func starting(from configuration: RaftConfiguration) -> RaftRestored {
-        var copy = self
-        copy.initialConfiguration = configuration
-        return copy
     }
 }

@@ -63,7 +63,7 @@ extension NodeState {
                 continue
             }
             tally(record.group, plannedVoters: voters, in: &health.volumes, &lagEntries)
-            guard node.raft.leader(of: record.group) == node.settings.id else { continue }
+            guard node.groups.raft.leader(of: record.group) == node.settings.id else { continue }
             for behind in ReplicationLag.lag(of: record.group, node) {
                 _ = regions.update(behind.region) {
                     $0.time = max($0.time, behind.time)
@@ -82,7 +82,7 @@ extension NodeState {
     private func tally(
         _ group: GroupID, plannedVoters: [NodeID], in counts: inout ClusterHealth.Groups, _ lagEntries: inout OrderedTable<NodeID, UInt64>
     ) {
-        let status = node.raft.status(group)
+        let status = node.groups.raft.status(group)
         let peers = status?.peers ?? []
         let configured = status?.configuration.voters ?? []
         let voters = configured.isEmpty ? plannedVoters : configured

@@ -40,7 +40,7 @@ extension NodeState {
     }
 
     /// The end of every log here. A proposal whose request timed out can still be committed.
-    package var logEnds: [LogPosition] { node.groups.keys.map { LogPosition(group: $0, index: node.raft.lastIndex(of: $0) ?? 0) } }
+    package var logEnds: [LogPosition] { node.groups.keys.map { LogPosition(group: $0, index: node.groups.raft.lastIndex(of: $0) ?? 0) } }
 
     /// Groups without a replica here are ignored.
     package func hasApplied(_ positions: [LogPosition]) -> Bool {

@@ -10,6 +10,8 @@ extension NodeState {
     package var settings: NodeSettings { node.settings }
     package var cluster: ClusterConfig { node.cluster }
     package var counters: Counters { node.counters }
+    /// The entries that were applied since the last call, in order. Empty without `NodeSettings.revealsAppliedEntries`.
+    package mutating func takeAppliedEntries() -> [(group: GroupID, entry: RaftEntry)] { node.groups.takeRevealed() }
     package var catalog: CatalogState { _read { yield node.catalog } }
     package var knowsCatalog: Bool { node.knowsCatalog }
     package var fileCount: UInt64 { volumes.fileCount(node) }
@@ -60,7 +62,8 @@ extension NodeState {
     /// A group's applied state, for a replica whose snapshot is destroyed. All of it is committed, so it can be installed like a snapshot
     /// from a leader. Nil if this node has no replica or has applied nothing.
     package func snapshot(of id: GroupID) -> (metadata: SnapshotMetadata, machine: GroupMachine)? {
-        guard let group = node.groups[id], group.applied > 0, let metadata = node.raft.snapshotMetadata(of: id, at: group.applied) else {
+        guard let group = node.groups[id], group.applied > 0, let metadata = node.groups.raft.snapshotMetadata(of: id, at: group.applied)
+        else {
             return nil
         }
         // Digests are cached in pages that the copy shares. Computing them here means that the encoding thread only reads them.
@@ -72,7 +75,7 @@ extension NodeState {
     package var localNamespaces: [(id: FilesystemID, state: NamespaceState)] {
         var replicas: [(id: FilesystemID, state: NamespaceState)] = []
         for group in node.groups.keys {
-            guard let files = node.groups.with(group, { $0.machine.files }) ?? nil else { continue }
+            guard let files = node.groups.files(of: group) else { continue }
             replicas.append((id: files.filesystem, state: files.namespace))
         }
         return replicas

@@ -80,7 +80,7 @@ extension NodeState {
             groups: node.groups.map { id, group in
                 NodeView.Group(
                     id: id, filesystem: group.filesystem, role: group.role.word, term: group.term, leader: group.leader,
-                    commitIndex: node.raft.status(id)?.commitIndex ?? group.applied, appliedIndex: group.applied,
+                    commitIndex: node.groups.raft.status(id)?.commitIndex ?? group.applied, appliedIndex: group.applied,
                     digest: withDigests ? group.machine.digest : Digest.zero, voters: group.configuration.voters,
                     learners: group.configuration.learners, version: group.machine.files?.namespace.version ?? VersionID(0),
                     halt: group.halt, subject: group.halt == nil ? nil : node.withRecord(of: id, node.subject))

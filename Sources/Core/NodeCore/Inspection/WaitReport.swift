@@ -112,7 +112,7 @@ enum WaitReport {
             (id, name) = (own, node.label(filesystem))
         }
         let leader: String
-        if node.groups[id]?.isLeader ?? false {
+        if node.groups.leads(id) {
             leader = "this node is the leader of \(name)"
         } else if let known = node.groups[id]?.leader ?? node.calls.leaderHint(id) {
             leader = "the leader of \(name) is \(placed(known, node))" + (isAlive(known, node) ? "" : ", which is unreachable")

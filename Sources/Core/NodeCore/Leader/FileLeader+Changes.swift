@@ -17,7 +17,7 @@ extension FileLeader {
         let place = Step(.write, number)
         if !progress.hasBegun(place) {
             // A stage that outlived the leadership would count this write towards a commit of a later term.
-            guard node.groups.with(session.group, { $0.isLeader }) == true else {
+            guard node.groups.leads(session.group) else {
                 throw .failure(
                     FileFailure(
                         .unavailable, operation: "write", object: "group \(session.group)", cause: FileFailure.Wording.leadershipMoved))
@@ -43,7 +43,7 @@ extension FileLeader {
         let place = Step(.store, number)
         if !progress.hasBegun(place) {
             let name = ServerStageKey(group: session.group, node: session.node, stage: key)
-            guard node.groups[session.group]?.isLeader == true else {
+            guard node.groups.leads(session.group) else {
                 // Stages are dropped with the leadership, possibly after this compound's own write.
                 throw .failure(
                     FileFailure(

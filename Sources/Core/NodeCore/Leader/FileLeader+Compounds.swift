@@ -20,7 +20,7 @@ extension FileLeader {
         let index = try node.readIndex(group, Step(.readIndex), &progress)
         try node.waitApplied(group, index, Step(.applied), &progress)
         if node.isClone(compound.filesystem), let record = node.catalogRecord(compound.filesystem),
-            node.groups[group]?.machine.files?.namespace.version == VersionID(0)
+            node.groups.files(of: group)?.namespace.version == VersionID(0)
         {
             throw .failure(node.refuseUnfinished(record))
         }
@@ -47,7 +47,7 @@ extension FileLeader {
                 result = try serve(compound.requests[number], number: number, session, payload, &node, &mover, &progress)
             } catch .failure(let failure) {
                 // The new leader will execute it again, under the same stamp.
-                if failure.code == .unavailable, progress.compound.isRefusedByRaft || node.groups[group]?.isLeader != true {
+                if failure.code == .unavailable, progress.compound.isRefusedByRaft || !node.groups.leads(group) {
                     throw .failure(failure)
                 }
                 // A check before the proposal can fail because an earlier leader has applied this very change.
@@ -143,7 +143,7 @@ extension FileLeader {
             return try change(command, as: Credentials(user: object.owner, group: object.group), number, session, &node, &progress)
         case .statistics:
             var statistics = try served(session, node) { (tree) throws(FileFailure) in tree.fileStatistics }
-            statistics.maximumBytes = node.groups[session.group]?.machine.files?.namespace.settings.maximumBytes
+            statistics.maximumBytes = node.groups.files(of: session.group)?.namespace.settings.maximumBytes
             return .statistics(statistics)
         case .close, .enforce, .asClient, .ifLocked, .marked, .ifNamed, .inSnapshot: return .done
         case .snapshots: return serveSnapshots(session, node)

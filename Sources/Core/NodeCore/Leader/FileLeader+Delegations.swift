@@ -49,7 +49,7 @@ extension FileLeader {
 
     /// The failure makes the caller retry at the new leader.
     private func requireLeader(of group: GroupID, _ node: NodeServices) throws(Interrupt) {
-        guard node.groups.with(group, { $0.isLeader }) != true else { return }
+        guard !node.groups.leads(group) else { return }
         throw .failure(FileFailure(.unavailable, operation: "recall", object: "group \(group)", cause: FileFailure.Wording.leadershipMoved))
     }
 

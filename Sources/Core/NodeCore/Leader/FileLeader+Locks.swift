@@ -105,7 +105,7 @@ extension FileLeader {
         case .recalls(let after): return try serveRecalls(after: after, session, &node, &progress)
         case .delegations: return .client(.delegations(delegations(of: session.group, node)))
         case .list:
-            let files = node.groups.with(session.group) { $0.machine.files } ?? nil
+            let files = node.groups.files(of: session.group)
             let clients = (files?.nfsClients.entries ?? []).map { entry in
                 let key = ServerSessionKey(group: session.group, node: entry.node, session: entry.session)
                 return NFSClientStatus(entry: entry, leaseLeft: leaseLeft(key, node))
@@ -119,7 +119,7 @@ extension FileLeader {
 
     /// While any client denies access, the reply instructs servers to report their clients' opens. A plain reply lets them stop.
     private func withShareDenials(_ reply: NFSClientReply, _ session: ServedSession, _ node: NodeServices) -> FileResult {
-        guard let files = node.groups.with(session.group, { $0.machine.files }) ?? nil, files.nfsClients.hasDeniers,
+        guard let files = node.groups.files(of: session.group), files.nfsClients.hasDeniers,
             node.speaks(Message.sharingVersion, with: session.node)
         else { return .client(reply) }
         let untold = files.shares.untold(among: files.nfsClients).filter { $0.node == session.node }
@@ -136,7 +136,7 @@ extension FileLeader {
             }
         }
         if !progress.hasBegun(Step(.propose, number)) {
-            let files = node.groups.with(session.group) { $0.machine.files } ?? nil
+            let files = node.groups.files(of: session.group)
             if let files, let failure = files.shares.refusal(of: request, of: session.node, among: files.nfsClients) {
                 throw .failure(failure)
             }

@@ -24,7 +24,7 @@ struct FileLeader {
 
     private mutating func expireLeases(_ node: inout NodeServices) {
         for key in leases.expire(term: node.settings.sessionLease, now: node.now) {
-            guard node.groups.with(key.group, { $0.isLeader }) == true else { continue }
+            guard node.groups.leads(key.group) else { continue }
             node.proposeInBackground(.endSession(key.node, key.session), to: key.group, onlyAsLeader: true, within: .seconds(30))
         }
     }
@@ -33,7 +33,7 @@ struct FileLeader {
     /// therefore gets a new one, whose expiry repeats the proposal.
     private mutating func leaseRemainingHolders(_ node: NodeServices) {
         for group in node.groups.keys(where: { $0.isLeader && $0.filesystem?.kind == .nfs }) {
-            guard let files = node.groups.with(group, { $0.machine.files }) ?? nil else { continue }
+            guard let files = node.groups.files(of: group) else { continue }
             for holder in files.locks.holders {
                 leases.grant(ServerSessionKey(group: group, node: holder.node, session: holder.session), now: node.now)
             }

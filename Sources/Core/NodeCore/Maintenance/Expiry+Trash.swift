@@ -19,7 +19,7 @@ extension Expiry {
         guard !trash.isEmpty else { return }
         if needsTrashSpace { empty(trash.filter({ takesSpace($0, node) }), .lowDisk, &node) }
         empty(beyondFileLimit(trash, filesLeft: filesLeft, node), .fileLimit, &node)
-        guard node.groups.with(.catalog, { $0.isLeader }) == true else { return }
+        guard node.groups.leads(.catalog) else { return }
         let timers = node.clock.trashTimers
         empty(trash.filter { $0.deletion.map { $0.expires <= time && timers.hasElapsed($0, now: now) } ?? false }, .expired, &node)
         empty(trash.suffix(max(0, node.catalog.filesystems.count - CatalogLimits.filesystems / 10 * 9)), .fullCatalog, &node)
@@ -87,7 +87,7 @@ extension Expiry {
     /// The catalog's leader purges the records of file systems that were deleted `purgeDelay` ago. A node that was down throughout removes
     /// its replica when it applies the purge.
     static func purgeDeleted(_ node: inout NodeServices) {
-        guard node.now.nanoseconds / 1_000_000_000 % 5 == 0, node.groups.with(.catalog, { $0.isLeader }) == true else { return }
+        guard node.now.nanoseconds / 1_000_000_000 % 5 == 0, node.groups.leads(.catalog) else { return }
         let time = node.wallTime
         let due = node.catalog.filesystems.keys { record in
             guard case .deleting(let at, _) = record.state else { return false }

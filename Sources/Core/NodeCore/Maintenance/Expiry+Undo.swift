@@ -91,7 +91,7 @@ extension Expiry {
     /// The leader's refusal of a drop that would change nothing. The code `exists` reports a recent drop: disks tend to run low together,
     /// and each node must collect garbage before it empties the trash.
     static func refusalOfUndoDrop(in group: GroupID, _ node: NodeServices) -> FileFailure? {
-        guard let files = node.groups.with(group, { $0.machine.files }) ?? nil, files.namespace.undo.entries.isEmpty else { return nil }
+        guard let files = node.groups.files(of: group), files.namespace.undo.entries.isEmpty else { return nil }
         let seconds: Int64 = node.wallTime.seconds
         let isRecent: Bool = files.namespace.undo.droppedAt.map { seconds - $0.seconds < LowDisk.phaseSeconds } ?? false
         return FileFailure(isRecent ? .exists : .notFound, operation: "prune", object: "group \(group)", cause: "it has no undo history")

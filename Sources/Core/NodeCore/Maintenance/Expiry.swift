@@ -61,7 +61,7 @@ enum Expiry {
     }
 
     private static func hasExpiredVersions(_ group: GroupID, by limit: VersionLimit, _ node: inout NodeServices) -> Bool {
-        guard let files = node.groups.with(group, { $0.machine.files }) ?? nil else { return false }
+        guard let files = node.groups.files(of: group) else { return false }
         let (time, now) = (node.wallTime, node.now)
         // Any command lets holds lapse.
         if files.holds.hasLapsed(at: time) { return true }

@@ -91,7 +91,7 @@ enum Cloner {
         _ order: CloneOrder, _ call: ServedCall, _ source: FilesystemRecord, _ target: FilesystemRecord, _ node: inout NodeServices,
         _ progress: inout RequestProgress
     ) throws(Interrupt) -> CloneWork {
-        guard let files = node.groups[source.group]?.machine.files else {
+        guard let files = node.groups.files(of: source.group) else {
             throw .failure(cloneFailure(order, .unavailable, "it is no longer on this node", "try again"))
         }
         let info = CommitInfo(

@@ -69,7 +69,7 @@ enum NamespaceProposer {
 
     /// The newest state of the volume that this node has applied.
     static func latest(_ session: SessionContext, _ operation: FileOperation, _ node: NodeServices) throws(Interrupt) -> NamespaceState {
-        guard let files = node.groups[session.group]?.machine.files else {
+        guard let files = node.groups.files(of: session.group) else {
             throw .refusal(.unavailable, operation, "this node holds no replica of it")
         }
         return files.namespace

@@ -54,6 +54,6 @@ struct MovesInFlight {
 
     /// The bytes of the present files; nil without a replica here. The receiving node's `MoveBudget` also covers older versions.
     static func size(of group: GroupID, _ node: NodeServices) -> UInt64? {
-        node.groups[group]?.machine.files?.namespace.statistics.allocated
+        node.groups.files(of: group)?.namespace.statistics.allocated
     }
 }

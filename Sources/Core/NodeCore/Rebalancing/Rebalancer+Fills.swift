@@ -14,12 +14,12 @@ extension Rebalancer {
         _ id: GroupID, _ plan: ReplicaPlan, _ revision: UInt64, _ state: CatalogState, _ surveyor: inout Surveyor,
         _ node: inout NodeServices
     ) -> Bool {
-        guard let files = node.groups[id]?.machine.files else { return false }
+        guard let files = node.groups.files(of: id) else { return false }
         // `undoFailedMoves` proposes that plan. Nothing more is copied meanwhile.
         guard planUndoingMove(of: id, node) == nil else { return false }
         // After a change of regions, a second round covers the commits that were made until the replicas had moved.
         let isRecheck = state.with(id) { $0.policy.scope.isChanging && $0.isSettled } ?? false
-        let recheck = isRecheck ? (node.groups[id]?.applied ?? 0, node.raft.status(id)?.lastIndex ?? 0) : nil
+        let recheck = isRecheck ? (node.groups[id]?.applied ?? 0, node.groups.raft.status(id)?.lastIndex ?? 0) : nil
         acceptSurveyedLosses(of: id, surveyor, node)
         guard continueFill(id, plan: revision, nodes: state.nodesRevision, recheck: recheck, files.namespace, now: node.now)
         else { return true }

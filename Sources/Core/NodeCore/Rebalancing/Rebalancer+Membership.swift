@@ -32,7 +32,7 @@ extension Rebalancer {
                 reconcile(id, record.plan, record.planRevision, state, &surveyor, &node)
             }
         }
-        for id in fills.keys where node.groups.with(id, { $0.isLeader }) != true { endFill(id) }
+        for id in fills.keys where !node.groups.leads(id) { endFill(id) }
     }
 
     /// Whether a group matches its plan, and the nodes are unchanged since its last fill. That is nearly always so, and it copies nothing.
@@ -47,7 +47,7 @@ extension Rebalancer {
 
     private func isCatalogSettled(_ node: NodeServices) -> Bool {
         guard node.catalog.catalogSettledPlan == node.catalog.catalogPlanRevision, let plan = node.catalog.catalogPlan,
-            let present = node.raft.configuration(of: .catalog)
+            let present = node.groups.raft.configuration(of: .catalog)
         else { return false }
         return present.voters == plan.voters.map(\.node) && present.learners == plan.learners.map(\.node)
     }
@@ -58,7 +58,7 @@ extension Rebalancer {
     ) {
         let voters = plan.voters.map(\.node)
         let learners = plan.learners.map(\.node)
-        guard let status = node.raft.status(id), status.role == .leader, status.transferTarget == nil, !status.configuration.isJoint,
+        guard let status = node.groups.raft.status(id), status.role == .leader, status.transferTarget == nil, !status.configuration.isJoint,
             status.isConfigurationCommitted
         else { return }
         guard status.configurationIndex > 0 || id == .catalog else { return node.submit(.recordMembership, to: id) }
@@ -92,8 +92,8 @@ extension Rebalancer {
     }
 
     private func change(_ id: GroupID, voters: [NodeID], learners: [NodeID], _ node: inout NodeServices) {
-        guard id == .catalog || node.groupHost.catalogChecks.hasPassed(node.groups.with(id) { $0.catalogCheck } ?? 0) else { return }
-        if let old = node.raft.configuration(of: id)?.voters, old != voters { node.recordMove(of: id, from: old, to: voters) }
+        guard id == .catalog || node.groups.catalogChecks.hasPassed(node.groups.with(id) { $0.catalogCheck } ?? 0) else { return }
+        if let old = node.groups.raft.configuration(of: id)?.voters, old != voters { node.recordMove(of: id, from: old, to: voters) }
         node.submit(.changeMembership(RaftConfiguration(voters: voters, learners: learners)), to: id)
     }
 

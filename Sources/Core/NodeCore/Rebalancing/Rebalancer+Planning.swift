@@ -189,7 +189,7 @@ extension Rebalancer {
     /// and the home region wins ties.
     func followWriters(_ node: inout NodeServices) {
         for id in node.writerTallies.writtenVolumes {
-            let isLeader = node.groups.with(id) { $0.isLeader } ?? false
+            let isLeader = node.groups.leads(id)
             guard node.writerTallies.ageWriters(of: id, isLeader: isLeader, now: node.now) else { continue }
             guard let record = node.catalog.filesystem(of: id), record.isActive else { continue }
             // A majority in the home region commits without a wide-area round trip. A remote writer then pays one round trip to that

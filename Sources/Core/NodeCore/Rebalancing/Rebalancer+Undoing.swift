@@ -21,7 +21,7 @@ extension Rebalancer {
     /// present voter is down or drains, or the planner would replace one for another reason.
     func planUndoingMove(of id: GroupID, _ node: NodeServices) -> ReplicaPlan? {
         guard node.withRecord(of: id, { $0.kind == .nfs && $0.isStored && !$0.isSettled && $0.settledPlan > 0 }) == true,
-            let record = node.catalog.filesystem(of: id), let present = node.raft.configuration(of: id), !present.isJoint,
+            let record = node.catalog.filesystem(of: id), let present = node.groups.raft.configuration(of: id), !present.isJoint,
             present.voters.count == record.plan.voters.count,
             let target = record.plan.voters.map(\.node).first(where: { !present.voters.contains($0) }),
             present.voters.allSatisfy({ node.swim.isPresent($0) && node.directory[$0]?.state == .active })

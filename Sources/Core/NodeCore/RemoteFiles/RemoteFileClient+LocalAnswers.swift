@@ -64,7 +64,7 @@ extension RemoteFileClient {
         }
         guard let (filesystem, group) = found ?? nil,
             node.group(of: filesystem) == group, !node.isClone(filesystem),
-            let index = node.raft.leaseIndex(of: group, now: now),
+            let index = node.groups.raft.leaseIndex(of: group, now: now),
             let replica = node.groups.with(group, { (isLeader: $0.isLeader, applied: $0.applied, machine: $0.boxedMachine) }),
             replica.isLeader, replica.applied >= index
         else { return nil }

@@ -59,9 +59,10 @@ extension RemoteFileClient {
         if let ticket = progress.remote.cacheTicket, session.options.attributeCache > .zero, (data?.length ?? 0) == count,
             length > 0 || count > 0
         {
+            let now = node.now
             isKept = node.deferred.dropEvicted {
                 readCache.keep(
-                    ticket, offset: offset, length: count, buffer: count > 0 ? data?.buffer : nil, endsFile: endOfFile, now: node.now,
+                    ticket, offset: offset, length: count, buffer: count > 0 ? data?.buffer : nil, endsFile: endOfFile, now: now,
                     dropped: &$0)
             }
             if isKept, count == 0, let data { node.deferred.drop(data.buffer) }
@@ -111,8 +112,9 @@ extension RemoteFileClient {
     /// Revalidates or invalidates a file's cached data with attributes from the leader.
     mutating func confirmReads(_ session: SessionID, _ attributes: FileAttributes, _ node: inout NodeServices) {
         guard attributes.type == .file else { return }
+        let now = node.now
         node.deferred.dropEvicted {
-            readCache.confirm(NFSReadCache.File(session, attributes.inode), change: attributes.changeID, now: node.now, dropped: &$0)
+            readCache.confirm(NFSReadCache.File(session, attributes.inode), change: attributes.changeID, now: now, dropped: &$0)
         }
     }
 

@@ -69,7 +69,7 @@ struct ReplicaCheck {
 
 extension NodeServices {
     mutating func serveDigest(_ wait: RemoteWait) {
-        guard raft.contains(wait.group), let applied = groups.with(wait.group, { $0.applied }), applied <= wait.index else {
+        guard groups.raft.contains(wait.group), let applied = groups.with(wait.group, { $0.applied }), applied <= wait.index else {
             return refuseDigest(wait)
         }
         incoming.addDigestWait(wait)

@@ -21,7 +21,7 @@ struct ReplicaChecker {
     /// The groups that are led here, and whose last check is unfinished or has missed a replica.
     func uncheckedGroups(_ node: NodeServices) -> (pending: [GroupID], incomplete: [GroupID]) {
         let pending = Set(queued.keys + running)
-        return (pending.sorted(), incomplete.keys.filter { !pending.contains($0) && node.raft.leader(of: $0) == node.settings.id })
+        return (pending.sorted(), incomplete.keys.filter { !pending.contains($0) && node.groups.raft.leader(of: $0) == node.settings.id })
     }
 
     var undecidedGroups: [GroupID] { incomplete.keys(where: { $0.isUndecided }) }
@@ -65,8 +65,8 @@ struct ReplicaChecker {
 
     /// Nil if another node leads the group, or there is nothing to compare.
     private func check(of group: GroupID, _ node: NodeServices) -> ReplicaCheck? {
-        guard node.raft.leader(of: group) == node.settings.id, let index = node.raft.lastIndex(of: group),
-            let configuration = node.raft.configuration(of: group), configuration.members.count > 1
+        guard node.groups.raft.leader(of: group) == node.settings.id, let index = node.groups.raft.lastIndex(of: group),
+            let configuration = node.groups.raft.configuration(of: group), configuration.members.count > 1
         else { return nil }
         let asked = configuration.members.filter { node.swim.isPresent($0) }
         return ReplicaCheck(group: group, index: index, voters: configuration.voters, members: configuration.members, asked: asked)

@@ -36,13 +36,15 @@ enum ReplicaFreshness {
         }
         let ahead = betterNeighbours(for: volume, node)
         // Without a leader, the neighbours may be behind this replica.
-        guard node.isSlow(node.settings.id), let group = node.group(of: volume), node.raft.leader(of: group) != nil else { return ahead }
+        guard node.isSlow(node.settings.id), let group = node.group(of: volume), node.groups.raft.leader(of: group) != nil else {
+            return ahead
+        }
         return neighbours(in: group, node).filter(node.isBetterOff)
     }
 
     /// The neighbours that are ahead, if no leader is known.
     private static func betterNeighbours(for volume: FilesystemID, _ node: NodeServices) -> [NodeID] {
-        guard let group = node.group(of: volume), node.raft.leader(of: group) == nil else { return [] }
+        guard let group = node.group(of: volume), node.groups.raft.leader(of: group) == nil else { return [] }
         return neighbours(aheadIn: group, node)
     }
 
@@ -62,7 +64,7 @@ enum ReplicaFreshness {
     ) throws(Interrupt) {
         guard let group = node.group(of: volume), node.groups.contains(group) else { return }
         // Readers may have seen everything that was committed before the node restarted.
-        if node.raft.contains(group), let restored = node.groups.with(group, { $0.lag.restoredCommit }) {
+        if node.groups.raft.contains(group), let restored = node.groups.with(group, { $0.lag.restoredCommit }) {
             try node.waitApplied(group, restored, Step(.applied, 2), &progress)
         }
         // The replica of a new clone looks unfinished until it has caught up.
@@ -81,7 +83,7 @@ enum ReplicaFreshness {
 
     /// Call when the replica has applied something, or has learned of a leader.
     static func endReplayIfCaughtUp(_ group: GroupID, _ node: inout NodeServices) {
-        guard node.groups.with(group, { $0.lag.isReplaying }) == true, let commit = node.raft.leaderCommit(of: group) else { return }
+        guard node.groups.with(group, { $0.lag.isReplaying }) == true, let commit = node.groups.raft.leaderCommit(of: group) else { return }
         _ = node.groups.update(group) { if $0.applied >= max(commit, 1) { $0.lag.isReplaying = false } }
     }
 
@@ -95,7 +97,7 @@ enum ReplicaFreshness {
     static func servesWithoutLeader(_ group: GroupID, _ node: NodeServices) -> Bool {
         let seemsEmpty = node.groups.with(group) { hosted in
             hosted.version == VersionID(0)
-                && (hosted.applied < max(1, node.raft.lastIndex(of: group) ?? 0)
+                && (hosted.applied < max(1, node.groups.raft.lastIndex(of: group) ?? 0)
                     || hosted.lag.reports.values.contains { $0.applied > VersionID(0) })
         }
         let hasReplayed = node.groups.with(group) { $0.applied >= $0.lag.restoredCommit } == true
@@ -127,7 +129,7 @@ enum ReplicaFreshness {
             return true
         } catch {
             // A replica that is applying a large commit is busy, not cut off.
-            if case .waiting = error, !progress.hasEnded(limit) || node.groupHost.applying.contains(group) { throw .waiting }
+            if case .waiting = error, !progress.hasEnded(limit) || node.groups.applying.contains(group) { throw .waiting }
             return false
         }
     }
@@ -135,8 +137,8 @@ enum ReplicaFreshness {
     /// Whether the group can commit without this replica hearing of it. A quiesced member keeps its leader through a partition, so
     /// gossip decides for it. A mere suspicion is not enough there: a healthy node can be suspected for a moment.
     static func mayMissCommits(of group: GroupID, _ node: NodeServices) -> Bool {
-        guard node.raft.leader(of: group) != nil else { return isCutOff(from: group, node) }
-        guard node.raft.isQuiesced(group), let voters = node.withRecord(of: group, { $0.plan.voters }) else { return false }
+        guard node.groups.raft.leader(of: group) != nil else { return isCutOff(from: group, node) }
+        guard node.groups.raft.isQuiesced(group), let voters = node.withRecord(of: group, { $0.plan.voters }) else { return false }
         let reachable = voters.count { voter in
             let status = node.swim.member(voter.node)?.status
             return voter.node == node.settings.id || status == .alive || status == .suspect
@@ -146,7 +148,8 @@ enum ReplicaFreshness {
 
     /// Whether no leader is known, and too few voters are alive to elect one. Waiting is then pointless.
     private static func isCutOff(from group: GroupID, _ node: NodeServices) -> Bool {
-        guard let status = node.raft.status(group), status.leader == nil, let voters = node.catalog.filesystem(of: group)?.plan.voters
+        guard let status = node.groups.raft.status(group), status.leader == nil,
+            let voters = node.catalog.filesystem(of: group)?.plan.voters
         else {
             return false
         }

@@ -11,7 +11,7 @@ enum ReplicationLag {
     /// How far each region with a replica lags behind the newest version here. A region counts as its slowest live replica or, if none is
     /// alive, as the best last report of its replicas.
     static func lag(of group: GroupID, _ node: NodeServices) -> [RegionLag] {
-        guard let record = node.catalog.filesystem(of: group), let files = node.groups.with(group, { $0.machine.files }) ?? nil else {
+        guard let record = node.catalog.filesystem(of: group), let files = node.groups.files(of: group) else {
             return []
         }
         let history = files.namespace.history

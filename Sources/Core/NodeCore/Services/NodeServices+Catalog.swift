@@ -163,7 +163,7 @@ extension NodeServices {
     /// Whether the catalog is current as far as this node knows: it has a leader, and the whole local log is applied. After a restart the
     /// tail of the log is applied only once there is a leader.
     var knowsCatalog: Bool {
-        guard raft.leader(of: .catalog) != nil, let last = raft.lastIndex(of: .catalog) else { return false }
+        guard groups.raft.leader(of: .catalog) != nil, let last = groups.raft.lastIndex(of: .catalog) else { return false }
         return groups.with(.catalog) { $0.knowsCluster && $0.applied >= last && !$0.lag.isReplaying } ?? false
     }
 

@@ -7,10 +7,7 @@ import Primitives
 extension NodeServices {
     /// Submits a command to Raft if this node leads. The proposer is answered when it is applied.
     mutating func propose(_ group: GroupID, _ envelope: [UInt8], answering who: ProposalTable.Proposer, before deadline: Instant? = nil) {
-        guard groups.with(group, { $0.isLeader }) == true else {
-            answerProposer(who, .notLeader(groups.with(group) { $0.leader } ?? nil))
-            return
-        }
+        guard groups.leads(group) else { return answerProposer(who, .notLeader(groups.leader(of: group))) }
         if let deadline, deadline <= now { return answerProposer(who, .expired(wallTime)) }
         if isLarge(envelope, for: group) { return beginInspection(of: envelope, for: group, by: who, before: deadline) }
         if let refusal = screen(envelope, for: group) { return answerProposer(who, refusal) }
@@ -94,16 +91,11 @@ extension NodeServices {
         writerTallies.noteWrite(to: group, from: region, now: now)
     }
 
-    mutating func appended(_ group: GroupID, _ proposal: ProposalID, _ index: UInt64, _ term: UInt64) {
-        let isFirstUnsynced = groups.update(group) { $0.proposals.noteAppended(proposal, index: index, term: term) }
-        if isFirstUnsynced == true { groupHost.awaitSync(of: group) }
-    }
-
     /// The timing of a committed entry: until it was durable here, and from then until a majority had it.
     func timing(_ entry: ProposalTable.Appended, _ index: UInt64, of group: GroupID) -> [TimePart]? {
         guard case .call(_, _, let since?) = entry.who else { return nil }
         // A sync that has completed in this event is not recorded yet. A majority may also have the entry before this node does.
-        let synced = entry.synced ?? (raft.durableIndex(of: group) >= index ? now : since)
+        let synced = entry.synced ?? (groups.raft.durableIndex(of: group) >= index ? now : since)
         func part(_ cause: TimePart.Cause, _ time: Duration) -> TimePart {
             TimePart(cause, in: settings.region, microseconds: UInt32(clamping: time.inNanoseconds / 1_000))
         }
@@ -144,7 +136,7 @@ extension NodeServices {
         case .heartbeat(let app): _ = groups.update(id) { $0.appLeases.renew(app) }
         case .undoDrop: if let failure = Expiry.refusalOfUndoDrop(in: id, self) { return .failed(failure) }
         case .uploadPart:
-            let last = raft.lastIndex(of: id) ?? 0
+            let last = groups.raft.lastIndex(of: id) ?? 0
             _ = groups.update(id) { $0.uploadPartsThrough = last + 1 }
         case .incompleteUpload:
             // The missing parts may be in the log and not yet applied. The proposer retries until they can be inspected.
@@ -164,13 +156,13 @@ extension NodeServices {
     private mutating func beginInspection(of envelope: [UInt8], for id: GroupID, by who: ProposalTable.Proposer, before deadline: Instant?)
     {
         // A call is resent while its answer is outstanding. Each copy in the log would be decoded and answered again.
-        let waiting = groupHost.inspections.values.map(\.who) + (groups.with(id) { $0.proposals.proposers } ?? [])
+        let waiting = groups.inspections.values.map(\.who) + (groups.with(id) { $0.proposals.proposers } ?? [])
         guard !waiting.contains(where: who.isSameCall) else { return }
-        guard groupHost.inspections.count < PendingInspection.limit, let machine = groups.with(id, { $0.boxedMachine }) else {
+        guard groups.inspections.count < PendingInspection.limit, let machine = groups.with(id, { $0.boxedMachine }) else {
             return answerProposer(who, .notLeader(nil))
         }
         let token = requests.makeToken()
-        groupHost.inspections[token] = PendingInspection(group: id, envelope: envelope, who: who, deadline: deadline)
+        groups.beginInspection(PendingInspection(group: id, envelope: envelope, who: who, deadline: deadline), token)
         emit(
             .job(token) {
                 do throws(UndecodableEntry) { _ = try machine.value.inspect(envelope) } catch { return .inspected(error) }
@@ -179,11 +171,9 @@ extension NodeServices {
     }
 
     mutating func finishInspection(_ token: WaitToken, _ error: UndecodableEntry?) {
-        guard let pending = groupHost.inspections.remove(token) else { return }
+        guard let pending = groups.endInspection(token) else { return }
         let id = pending.group
-        guard groups.with(id, { $0.isLeader }) == true else {
-            return answerProposer(pending.who, .notLeader(groups.with(id) { $0.leader } ?? nil))
-        }
+        guard groups.leads(id) else { return answerProposer(pending.who, .notLeader(groups.leader(of: id))) }
         if let deadline = pending.deadline, deadline <= now { return answerProposer(pending.who, .expired(wallTime)) }
         if let error { return answerProposer(pending.who, refusal(of: error, for: id)) }
         appendProposal(pending.envelope, to: id, answering: pending.who)

@@ -53,10 +53,6 @@ extension NodeServices {
         }
     }
 
-    private mutating func readReady(_ group: GroupID, _ token: ReadToken, _ index: UInt64) {
-        finishRead(group, WaitToken(token.rawValue), .index(index))
-    }
-
     private mutating func readFailed(_ group: GroupID, _ token: ReadToken) {
         let failure = FileFailure(
             .unavailable, operation: "read", object: "group \(group)", cause: "no leader has confirmed its leadership", hint: "try again")
@@ -72,7 +68,7 @@ extension NodeServices {
 
     func isUnfinishedClone(_ record: FilesystemRecord) -> Bool {
         guard record.options.origin != nil else { return false }
-        guard let state = groups[record.group]?.machine.files?.namespace else { return true }
+        guard let state = groups.files(of: record.group)?.namespace else { return true }
         return state.version == VersionID(0) && state.statistics.inodes <= 1
     }
 
@@ -80,7 +76,7 @@ extension NodeServices {
     mutating func submit(_ event: RaftEvent, to group: GroupID) {
         var out: [MultiRaftEffect] = []
         deferred.swapSpare(&out)
-        raft.handle(.group(group, event), now: now, into: &out)
+        groups.handle(.group(group, event), now: now, into: &out)
         out.drain { executeRaft($0) }
         deferred.swapSpare(&out)
     }
@@ -88,14 +84,14 @@ extension NodeServices {
     /// Applying entries, changing roles and halting involve every part of the node, so those effects are left to `NodeState`.
     mutating func executeRaft(_ effect: MultiRaftEffect) {
         switch effect {
-        case .apply, .roleChanged, .conflict: postponedRaftEffects.append(effect)
+        case .apply, .roleChanged, .conflict: groups.postpone(effect)
         case .send(let to, let batch): send(batch, to: to)
         case .persist(let token, let writes): emit(.persist(token: token, writes))
         case .startTimer(let timer, let at): emit(.startTimer(.raft(timer), generation: 0, at: at))
         case .cancelTimer(let timer): emit(.cancelTimer(.raft(timer)))
-        case .proposalAppended(let id, let proposal, let index, let term): appended(id, proposal, index, term)
+        case .proposalAppended(let id, let proposal, let index, let term): groups.noteAppended(proposal, to: id, index: index, term: term)
         case .proposalDropped(let id, let proposal, let reason, let leader): dropped(id, proposal, reason, leader: leader)
-        case .readReady(let id, let token, let index): readReady(id, token, index)
+        case .readReady(let id, let token, let index): finishRead(id, WaitToken(token.rawValue), .index(index))
         case .readFailed(let id, let token, _): readFailed(id, token)
         case .sendSnapshot(let id, let to, let metadata): emit(.sendSnapshot(id, to: to, metadata))
         case .membershipChanged(let id, let configuration): _ = groups.update(id) { $0.configuration = configuration }
@@ -105,7 +101,7 @@ extension NodeServices {
     /// Whether this replica has applied `index`, and its own log is synced through it: Raft applies what a majority has
     /// synced, which need not include this node.
     func hasDurablyApplied(_ group: GroupID, _ index: UInt64) -> Bool {
-        (groups.with(group) { $0.applied } ?? 0) >= index && raft.durableIndex(of: group) >= index
+        (groups.with(group) { $0.applied } ?? 0) >= index && groups.raft.durableIndex(of: group) >= index
     }
 
     /// Waits until this replica has applied `index`.
@@ -119,7 +115,7 @@ extension NodeServices {
         if applied >= index { return }
         if let halted = halt(of: group) { throw .failure(halted.failure(operation: "read", object: "group \(group)", node: settings.id)) }
         _ = try step(place, &progress) { node, token in
-            _ = node.groups.update(group) { $0.appliedWaits.append((index, token)) }
+            _ = node.groups.update(group) { $0.addWait(token, for: index) }
         }
     }
 

@@ -34,7 +34,7 @@ extension NodeServices {
 
     /// Accounts for a read index: a leader waits for a quorum, other replicas for the leader.
     func endedWait(readOf group: GroupID) -> EndedWait {
-        let leader = groups.with(group) { $0.leader } ?? nil
+        let leader = groups.leader(of: group)
         guard let leader, leader != settings.id else { return EndedWait(rest: .quorum, region: settings.region) }
         return EndedWait(rest: .link, region: region(of: leader) ?? settings.region, count: 1)
     }

@@ -43,9 +43,9 @@ extension NodeServices {
                 answer(id, to: from, .notLeader(nil))
                 return
             }
-            guard groups.with(group, { $0.isLeader }) == true else {
+            guard groups.leads(group) else {
                 if let attachment, from != settings.id { emit(.dropBuffer(attachment.buffer)) }
-                answer(id, to: from, .notLeader(groups.with(group) { $0.leader } ?? nil))
+                answer(id, to: from, .notLeader(groups.leader(of: group)))
                 return
             }
             let deadline = min(deadline ?? .distantFuture, now + .seconds(60))
@@ -86,7 +86,7 @@ extension NodeServices {
             if let deadline, deadline <= now { return answer(id, to: from, .expired(clock.localTime(at: now))) }
             answer(id, to: from, .notLeader(groups.with(group) { $0.isLeader ? settings.id : $0.leader } ?? nil))
         case .clone(let order):
-            guard let group = self.group(of: order.source), groups.with(group, { $0.isLeader }) == true else {
+            guard let group = self.group(of: order.source), groups.leads(group) else {
                 let leader = self.group(of: order.source).flatMap { groups.with($0) { $0.leader } ?? nil }
                 answer(id, to: from, .notLeader(leader))
                 return

@@ -37,11 +37,7 @@ struct NodeServices {
     /// When this node last refused the chunks of a move for lack of space.
     var moveRefusedAt: Instant?
 
-    var raft: MultiRaft
-    var groups = OrderedTable<GroupID, HostedGroup>()
-    var groupHost = GroupHost()
-    /// See `executeRaft`. Empty between events.
-    var postponedRaftEffects: [MultiRaftEffect] = []
+    var groups: Replicas
     var touches = GroupTouches()
     var writerTallies = WriterTallies()
 
@@ -59,7 +55,7 @@ struct NodeServices {
         generator = SeededGenerator(seed: seed)
         // Session ids are random, so that one from before a restart is unknown instead of another client's.
         identifiers = IdentifierSource(firstSession: (generator.next() >> 24) << 16 | 1)
-        raft = MultiRaft(id: settings.id, settings: settings.raft, seed: generator.next(), now: now)
+        groups = Replicas(raft: MultiRaft(id: settings.id, settings: settings.raft, seed: generator.next(), now: now))
         swim = SWIMState(self: member, seeds: seeds, settings: settings.swim, seed: generator.next(), now: now)
         // So are call ids: a leader remembers those from before a restart.
         calls = CallTable(first: (generator.next() >> 24) << 20 | 1)
@@ -72,10 +68,8 @@ struct NodeServices {
     func checkInvariants() {
         requests.checkInvariants()
         routes.checkInvariants()
-        precondition(!calls.hasUnsent && postponedRaftEffects.isEmpty, "an event has left work undone")
-        for id in groupHost.tombstones.keys { precondition(!groups.contains(id), "\(id) has both a replica and a tombstone") }
-        for id in groupHost.applying.keys { precondition(groups.contains(id), "an entry is being applied to \(id), which is gone") }
-        for id in groups.keys(where: { $0.halt != nil }) { precondition(!raft.contains(id), "Raft runs \(id), which has halted") }
+        groups.checkInvariants()
+        precondition(!calls.hasUnsent, "an event has left calls unsent")
     }
 
     var wallTime: WallTime { clock.wallTime(at: now) }

@@ -46,7 +46,7 @@ extension Surveyor {
     func contentAtRisk(_ node: NodeServices) -> [ContentHealth] {
         let absent = node.swim.absentMembers
         var found = findings.compactMap { group, found -> ContentHealth? in
-            guard found.health.state != .redundant || !found.health.gaps.isEmpty, node.groups.with(group, { $0.isLeader }) == true else {
+            guard found.health.state != .redundant || !found.health.gaps.isEmpty, node.groups.leads(group) else {
                 return nil
             }
             guard node.withRecord(of: group, { $0.isActive }) != false else { return nil }

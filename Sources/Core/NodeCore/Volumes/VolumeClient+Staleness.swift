@@ -11,6 +11,6 @@ extension VolumeClient {
         guard !isConfirmed, volume.reloads == 0 else { return false }
         // The doubt ends with the cut if the session has missed nothing, or began on a version of its client's choice.
         let isCurrent = options.startsAt != nil || node.groups.with(group, { $0.version == volume.version }) == true
-        return !(isCurrent && node.raft.hasCaughtUp(with: group, after: context.openedAt))
+        return !(isCurrent && node.groups.raft.hasCaughtUp(with: group, after: context.openedAt))
     }
 }

@@ -46,7 +46,7 @@ struct VolumeSessions {
             .sessionRefused(code, record.id, cause, hint)
         }
         let options = session.options
-        guard let files = node.groups[record.group]?.machine.files else {
+        guard let files = node.groups.files(of: record.group) else {
             if let journal, JournalEntry.haveNoChanges(journal), node.isLeaving(record.group) {
                 throw refuse(.notFound, "this node holds no replica of it", "use a node that does")
             }

@@ -215,7 +215,7 @@ enum CommitDurability {
         _ node: NodeServices, _ mover: ContentMover
     ) -> [RegionID] {
         guard let record = node.catalogRecord(session.filesystem) else { return [node.settings.region] }
-        let matched = node.raft.status(session.group)?.peers ?? []
+        let matched = node.groups.raft.status(session.group)?.peers ?? []
         let filling = fillingRegions(of: session.group, before: version, node)
         var out: [RegionID] = []
         for region in record.storingRegions where !filling.contains(region) {

@@ -52,7 +52,7 @@ extension SessionResumer {
             let appendBy = mover.appendDeadline(for: progress.commit.placements ?? [], node)
             try holdContent(of: volume, appendBy: appendBy, session, operation, &volumes, &node, &progress)
         }
-        guard let files = node.groups[session.group]?.machine.files else { throw .unexpected(operation) }
+        guard let files = node.groups.files(of: session.group) else { throw .unexpected(operation) }
         let (hold, history) = (files.holds[resume.id], files.namespace.history)
         let previous = needsNewChain(volume, resume, files, node) ? nil : resume.confirmed
         let candidates = [previous?.anchor ?? volume.origin.version] + (hold?.versions ?? []).reversed()
@@ -90,7 +90,7 @@ extension SessionResumer {
     static func wantsCheckpoint(_ session: SessionContext, _ volumes: VolumeSessions, _ node: NodeServices) -> Bool {
         guard let resume = volumes.clients[session.id]?.resume, let confirmed = resume.confirmed,
             let volume = volumes.clients[session.id]?.volume,
-            let files = node.groups[session.group]?.machine.files, volume.pinned == nil
+            let files = node.groups.files(of: session.group), volume.pinned == nil
         else { return false }
         // A hold that has lapsed has lost its content.
         if confirmed.hasHeldContent, files.holds.content.lists(of: resume.id, in: confirmed.generation).isEmpty { return true }
@@ -109,7 +109,7 @@ extension SessionResumer {
         }
         if let base = old??.base, node.isLarge(base) { node.discard(base) }
         // A version that nothing holds yet could be dropped meanwhile.
-        let hold = volumes.clients[session.id]?.resume.flatMap { resume in node.groups[session.group]?.machine.files?.holds[resume.id] }
+        let hold = volumes.clients[session.id]?.resume.flatMap { resume in node.groups.files(of: session.group)?.holds[resume.id] }
         if hold?.versions.contains(offered.summary.anchor) != true, hold?.outcome?.version != offered.summary.anchor {
             renewHold(session.id, &volumes, &node)
         }

@@ -35,7 +35,7 @@ extension SessionResumer {
             let request = holdRequest(session.id, volumes, node)
         else { return }
         if progress.commit.contentToHold == nil {
-            let held = node.groups[session.group]?.machine.files?.holds.content.lists(of: resume.id, in: resume.generation) ?? []
+            let held = node.groups.files(of: session.group)?.holds.content.lists(of: resume.id, in: resume.generation) ?? []
             let (latest, current, next) = (node.liveTree(of: session.group), resume.generation, resume.sequence)
             let isLarge = volume.changes > 0 && node.isLargeChange(from: volume.base, to: volume.staged.tree)
             let content = try node.compute(.contentToHold, isLarge: isLarge, &progress) {

@@ -150,7 +150,7 @@ enum SessionResumer {
         throws(Interrupt) -> SilentCommit?
     {
         let operation = FileOperation.resume(.restore([]))
-        guard let files = node.groups[session.group]?.machine.files, var volume = volumes.clients[session.id]?.volume,
+        guard let files = node.groups.files(of: session.group), var volume = volumes.clients[session.id]?.volume,
             volume.handles.isEmpty,
             volumes.clients[session.id]?.resume?.confirmed == nil
         else { throw .refusal(.invalid, operation, "only a new session can be restored") }
