@@ -53,7 +53,7 @@ import Testing
         let host = cluster.hosts[0]
         host.state.place(chunks(0..<32, length: 1 << 20), of: group, into: &effects)
         for push in pushes(effects) {
-            host.state.node.now = host.state.node.now + .seconds(16)
+            host.state.node.advance(to: host.state.node.now + .seconds(16))
             host.state.retryPushes(into: &effects)
             host.state.acknowledge(push.token, into: &effects)
         }

@@ -11,6 +11,7 @@ extension NodeState {
     mutating func forgetPeerClocks() {
         let startedAt = node.clock.startedAt
         node.clock = NodeClock(startedAt: startedAt, wallTime: node.clock.localTime(at: startedAt))
+        expiry.trashTimers = TrashTimers()
     }
 }
 

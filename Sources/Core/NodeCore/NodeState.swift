@@ -18,6 +18,7 @@ package struct NodeState {
     var remoteFiles = RemoteFileClient()
     var volumes = VolumeSessions()
     var maintenance: ChunkMaintenance
+    var expiry = Expiry()
     var surveyor = Surveyor()
     var rebalancer = Rebalancer()
     var checker = ReplicaChecker()
@@ -47,7 +48,7 @@ package struct NodeState {
     package mutating func start(now: Instant, into effects: inout [Effect]) {
         swap(&effects, &node.effects)
         defer { swap(&effects, &node.effects) }
-        node.now = now
+        node.advance(to: now)
         node.emit(.startTimer(.housekeeping, generation: 0, at: now + .seconds(1)))
         if admission.mustJoin(node) {
             admission.beginJoining()
@@ -65,7 +66,7 @@ package struct NodeState {
     package mutating func handle(_ event: Event, now: Instant, into effects: inout [Effect]) {
         swap(&effects, &node.effects)
         defer { swap(&effects, &node.effects) }
-        node.now = now
+        node.advance(to: now)
         node.counters.events += 1
         guard !admission.isJoining else {
             followConnection(event)
@@ -156,6 +157,7 @@ package struct NodeState {
         remoteFiles.checkInvariants(node)
         volumes.checkInvariants(node)
         maintenance.checkInvariants(node)
+        expiry.checkInvariants(node)
         surveyor.checkInvariants(node)
         rebalancer.checkInvariants(node)
         checker.checkInvariants()

@@ -17,6 +17,7 @@ extension NodeState {
         case .checkCatalog: try node.catchUp(with: .catalog, &progress)
         case .querySuccessors(let group, let index): try node.querySuccessors(of: group, index: index, &progress)
         case .checkReplicas(let check): try check.perform(&node, &progress)
+        case .dropUndo(let group): try Expiry.performUndoDrop(of: group, &node, &progress)
         case .confirmReplicas: try maintenance.performConfirmation(&node, &progress)
         case .awaitChunks(let group, let version, let chunks):
             try ProgressReporter.performAwaitChunks(group, version, chunks, &surveyor, &node, mover, &progress)
@@ -49,6 +50,7 @@ extension NodeState {
             let result = progress.background.check
             if let digest = result.digest { acceptVerdict(digest, at: check.index, of: check.group) }
             checker.finish(check.group, result, &node)
+        case .dropUndo(let group): expiry.finishUndoDrop(of: group, failure)
         case .confirmReplicas: maintenance.finishConfirmation(pinned: pinnedChunks(), &node)
         case .awaitChunks(let group, let version, let chunks): ProgressReporter.finishAwaitChunks(group, version, chunks, failure, &node)
         case .bring(let group, let peer, let chunks):
@@ -75,7 +77,8 @@ extension NodeState {
         case .touched(let chunks, let group): node.touches.record(chunks, for: group, now: node.now)
         case .storeFailed(let reason): node.emit(.publish(.fault(reason)))
         case .survey(let group): surveyor.requestSurvey(of: group, &node)
-        case .audited, .idle, .swept, .failed, .collected: maintenance.receive(report, &node)
+        case .audited, .idle, .swept, .failed: maintenance.receive(report, &node)
+        case .collected: expiry.endCollection(now: node.now)
         case .decayed:
             maintenance.receive(report, &node)
             if let facts = node.swim.member(node.settings.id)?.facts, surveyor.noteCorruption(node) { publish(facts) }

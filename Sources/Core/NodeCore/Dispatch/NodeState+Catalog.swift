@@ -73,7 +73,7 @@ extension NodeState {
         let state = node.catalog
         if isWhole || touches.hasNodes {
             let wasUnbound = node.isUnbound
-            for (id, record) in state.nodes where node.directory[id] != record { node.directory[id] = record }
+            node.copyNodes(of: state)
             if wasUnbound, !node.isUnbound { isWhole = true }
             admission.bindDirectory(&node)
             maintenance.keepLastCopies(&node)
@@ -84,7 +84,7 @@ extension NodeState {
             // A group that the catalog does not know yet is kept: after a restart the tail of the catalog's log is applied only once a
             // leader is known. A group is removed only when the catalog shows that it is deleted.
             removeDeletedGroups(among: node.groups.keys + node.groups.tombstones.keys, state)
-            endSessionsOfDeleted(state)
+            node.sessions.followDeletions(in: state)
         } else if !touches.groups.isEmpty {
             let touched = Set(touches.groups).sorted()
             // In the order of a full pass, so that the result does not depend on which path was taken.
@@ -92,8 +92,8 @@ extension NodeState {
             for record in records { follow(record) }
             let hasDeleted = records.count < touched.count || !records.allSatisfy(\.isActive)
             if hasDeleted { removeDeletedGroups(among: touched, state) }
-            if hasDeleted || !node.sessions.keys(where: { $0.isSuspended }).isEmpty { endSessionsOfDeleted(state) }
-            Expiry.collectIfLow(after: records, &node)
+            if hasDeleted || !node.sessions.keys(where: { $0.isSuspended }).isEmpty { node.sessions.followDeletions(in: state) }
+            expiry.collectIfLow(after: records, &node)
         }
     }
 
@@ -121,13 +121,5 @@ extension NodeState {
             for id in node.sessions.keys(where: { $0.group == record.group }) { closeSession(id) }
         }
         if running { followPlan(record) }
-    }
-
-    private mutating func endSessionsOfDeleted(_ state: CatalogState) {
-        for (id, session) in node.sessions {
-            let (isActive, isStored) = state.filesystems.with(session.filesystem) { ($0.isActive, $0.isStored) } ?? (false, false)
-            guard !isActive || session.isSuspended else { continue }
-            _ = node.sessions.update(id) { ($0.isSuspended, $0.isDeleted) = (!isActive, $0.isDeleted || !isStored) }
-        }
     }
 }

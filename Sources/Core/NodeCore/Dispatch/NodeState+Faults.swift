@@ -5,7 +5,7 @@ package import Primitives
 
 // Reacts to faulty links and disks, which gossip does not detect. See docs/internals/cluster.md#partial-failures.
 extension NodeState {
-    package var slowNodes: [NodeID] { node.slowDisks.nodes }
+    package var slowNodes: [NodeID] { node.disks.slow }
 
     /// Runs every second.
     mutating func superviseFaults() {
@@ -17,7 +17,7 @@ extension NodeState {
             if status == .left, !node.routes.relayed.contains(peer) { node.routes.forget(peer) }
             node.probeRelays(to: peer)
         }
-        for peer in node.stalledNodes + node.slowDisks.nodes { noteDisk(of: peer) }
+        for peer in node.disks.stalled + node.disks.slow { noteDisk(of: peer) }
         if node.judgeOwnDisk() {
             announceDisk()
             preferWorkingLeaders()
@@ -69,7 +69,7 @@ extension NodeState {
     }
 
     mutating func ownDiskMeasured(_ time: SyncTime) {
-        if exchange(&node.slowDisks.ownTime, with: time).milliseconds != time.milliseconds { announceDisk() }
+        if node.disks.setOwnTime(time) { announceDisk() }
     }
 
     private mutating func announceDisk() {

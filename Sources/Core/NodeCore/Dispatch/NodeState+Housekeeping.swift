@@ -10,7 +10,7 @@ extension NodeState {
 
     /// One turn of each walk over chunks.
     mutating func maintenanceTurn() {
-        node.isMaintenanceTimerArmed = false
+        node.maintenanceTimerFired()
         maintenance.turn(&node)
         mover.continuePinning(&node)
         rebalancer.continueFills(&surveyor, &node)
@@ -53,11 +53,11 @@ extension NodeState {
         volumes.refreshFileCount(node)
         if mover.arePinsDue(node) { mover.beginPinning(volumes.pinnedTrees(node) + fileLeader.removedFileTrees, &node) }
         Expiry.purgeDeleted(&node)
-        Expiry.emptyTrashIfDue(filesLeft: volumes.filesLeft(node), &node)
+        expiry.emptyTrashIfDue(filesLeft: volumes.filesLeft(node), &node)
         maintenance.tick(&node)
         surveyor.scheduleSurveys(&node)
         beginRoundIfDue()
-        Expiry.expireVersions(&node)
+        expiry.expireVersions(&node)
         remoteFiles.renewSnapshotLeases(&node)
         volumes.tick(&node)
     }

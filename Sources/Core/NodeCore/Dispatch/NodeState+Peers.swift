@@ -12,7 +12,8 @@ extension NodeState {
     mutating func gossip(_ event: Event) {
         switch event {
         case .disk(let capacity, let free):
-            maintenance.noteDisk(capacity: capacity, free: free, &node)
+            maintenance.noteDisk(capacity: capacity, free: free)
+            expiry.noteDisk(capacity: capacity, free: free, at: node.wallTime)
             let published = node.swim.member(node.settings.id)?.facts
             if let facts = published?.withDisk(capacityBytes: capacity, freeBytes: free) { publish(facts) }
         case .gossip(let from, let packet): driveSWIM(.packet(from: from, packet.value))
@@ -28,7 +29,7 @@ extension NodeState {
     mutating func driveSWIM(_ event: SWIMEvent) {
         var out: [SWIMEffect] = []
         node.deferred.swapSpare(&out)
-        node.swim.handle(event, now: node.now, into: &out)
+        node.handleGossip(event, into: &out)
         out.drain { effect in
             switch effect {
             case .send(let to, let packet): node.emit(.gossip(to: to, Boxed(packet)))

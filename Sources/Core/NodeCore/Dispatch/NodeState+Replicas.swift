@@ -188,7 +188,7 @@ extension NodeState {
 
     /// Prefers as leaders the planned voters in the region that writes most, or else in the home region, unless their disks are faulty.
     mutating func preferLeaders(_ record: FilesystemRecord) {
-        let working = record.plan.voters.filter { !node.stalledNodes.contains($0.node) && !node.isSlow($0.node) }
+        let working = record.plan.voters.filter { !node.disks.stalled.contains($0.node) && !node.isSlow($0.node) }
         // Without a majority of working disks no election ends, so the leader should stay.
         let candidates = working.count >= record.plan.majority ? working : []
         func voters(in region: RegionID) -> [NodeID] { candidates.filter { $0.region == region }.map(\.node) }

@@ -101,7 +101,7 @@ extension NodeState {
         _ outcome: Result<RequestOutcome, FileFailure>
     ) {
         if let payload, !remoteFiles.payloadIsKept(operation, session, payload) { node.emit(.dropBuffer(payload.buffer)) }
-        _ = node.sessions.update(session) { $0.active -= $0.active > 0 ? 1 : 0 }
+        node.sessions.endOperation(in: session)
         var failed = false
         if case .failure = outcome { failed = true }
         remoteFiles.finish(session, operation, progress, failed: failed, &node)

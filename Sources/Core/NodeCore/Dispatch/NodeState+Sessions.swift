@@ -65,6 +65,6 @@ extension NodeState {
     package mutating func noteLocalAnswer(in id: SessionID, now: Instant) {
         node.counters.operations += 1
         node.counters.compoundsServed += 1
-        _ = node.sessions.update(id) { $0.lastUse = now }
+        node.sessions.noteUse(of: id, now: now)
     }
 }

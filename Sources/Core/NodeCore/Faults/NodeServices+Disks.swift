@@ -1,5 +1,4 @@
 import Catalog
-import FileAPI
 import Membership
 import Placement
 import Primitives
@@ -8,30 +7,23 @@ import Primitives
 extension NodeServices {
     private static var stalledLabel: MemberLabel { MemberLabel("disk", "stalled") }
 
-    var diskLabels: [MemberLabel] { (isDiskStalled ? [Self.stalledLabel] : []) + slowDisks.labels(of: settings.id) }
+    var diskLabels: [MemberLabel] { (isDiskStalled ? [Self.stalledLabel] : []) + disks.labels(of: settings.id) }
 
-    /// A move retries at least every five minutes.
-    var spaceFaults: [PartialFault] {
-        guard let moveRefusedAt, now < moveRefusedAt + .seconds(330), !catalog.unsettled.isEmpty else { return [] }
-        return [PartialFault(kind: .lowDisk, node: nodeName(settings.id))]
-    }
-
-    func isSlow(_ peer: NodeID) -> Bool { slowDisks.nodes.contains(peer) }
+    var isDiskStalled: Bool { disks.stalled.contains(settings.id) }
+    func isSlow(_ peer: NodeID) -> Bool { disks.slow.contains(peer) }
 
     /// Whether a peer would serve better than this node, whose disk is stalled or slow.
     func isBetterOff(_ peer: NodeID) -> Bool { isResponsive(peer) && (isDiskStalled || !isSlow(peer)) }
 
     /// Returns whether the state has changed.
     mutating func setStalled(_ peer: NodeID, _ isStalled: Bool) -> Bool {
-        guard stalledNodes.contains(peer) != isStalled else { return false }
-        stalledNodes = isStalled ? (stalledNodes + [peer]).sorted() : stalledNodes.filter { $0 != peer }
+        guard disks.setStalled(peer, isStalled) else { return false }
         emit(.publish(.disk(of: peer, isStalled: isStalled)))
         return true
     }
 
     private mutating func setSlow(_ peer: NodeID, _ isSlow: Bool, milliseconds: Int) -> Bool {
-        guard slowDisks.nodes.contains(peer) != isSlow else { return false }
-        slowDisks.nodes = isSlow ? (slowDisks.nodes + [peer]).sorted() : slowDisks.nodes.filter { $0 != peer }
+        guard disks.setSlow(peer, isSlow) else { return false }
         emit(.publish(.slowDisk(of: peer, isSlow: isSlow, syncMilliseconds: milliseconds)))
         return true
     }
@@ -40,14 +32,12 @@ extension NodeServices {
     mutating func followDiskLabels(of peer: NodeID) -> Bool {
         let facts = swim.member(peer).flatMap { $0.status.isPresent ? $0.facts : nil } ?? MemberFacts()
         let hasChanged = setStalled(peer, facts.labels.contains(Self.stalledLabel))
-        return setSlow(peer, facts.labels.contains(SlowDisks.label), milliseconds: SlowDisks.milliseconds(in: facts)) || hasChanged
+        return setSlow(peer, facts.labels.contains(DiskHealth.label), milliseconds: DiskHealth.milliseconds(in: facts)) || hasChanged
     }
 
     /// Runs every second. Returns whether the verdict has changed.
     mutating func judgeOwnDisk() -> Bool {
-        var disks = slowDisks
-        let verdict = disks.judge(settings.id, among: { swim.members }, stalled: stalledNodes)
-        slowDisks = disks
+        let verdict = disks.judge(settings.id, among: swim)
         return setSlow(settings.id, verdict, milliseconds: disks.ownTime.milliseconds)
     }
 
@@ -55,10 +45,10 @@ extension NodeServices {
     /// in the background, like a node that was down.
     func placementForWrites(of group: GroupID) -> ChunkPlacement? {
         let usual = placement(of: group)
-        guard !slowDisks.nodes.isEmpty else { return usual }
+        guard !disks.slow.isEmpty else { return usual }
         let avoiding: ChunkPlacement? = withRecord(of: group) { record in
             var table = regionTable(from: record.plan.home)
-            for peer in slowDisks.nodes where peer != settings.id { table.setAlive(peer, false) }
+            for peer in disks.slow where peer != settings.id { table.setAlive(peer, false) }
             return ChunkPlacement(plan: record.plan, policy: record.policy, table: table)
         }
         return avoiding?.rule == usual?.rule ? avoiding : usual

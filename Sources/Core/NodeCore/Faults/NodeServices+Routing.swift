@@ -78,17 +78,17 @@ extension NodeServices {
     }
 
     /// Whether a peer can be expected to answer promptly.
-    func isResponsive(_ peer: NodeID) -> Bool { swim.member(peer)?.status == .alive && !stalledNodes.contains(peer) }
+    func isResponsive(_ peer: NodeID) -> Bool { swim.member(peer)?.status == .alive && !disks.stalled.contains(peer) }
 
     /// The stalled and slow disks of the cluster, and this node's faulty links with the relays that `group` may use.
     func partialFaults(for group: GroupID?) -> [PartialFault] {
-        let disks = stalledNodes.map { PartialFault(kind: .stalledDisk, node: nodeName($0)) }
-        let slow = slowDisks.nodes.filter { !stalledNodes.contains($0) }.map { PartialFault(kind: .slowDisk, node: nodeName($0)) }
+        let stalled = disks.stalled.map { PartialFault(kind: .stalledDisk, node: nodeName($0)) }
+        let slow = disks.slow.filter { !disks.stalled.contains($0) }.map { PartialFault(kind: .slowDisk, node: nodeName($0)) }
         var links: [PartialFault] = []
         for (peer, route) in routes.detours where route.isCut || route.isFlapping && swim.isPresent(peer) {
             let (kind, through) = (route.isCut ? PartialFault.Kind.cutLink : .flappingLink, relay(to: peer, for: group).map(nodeName))
             links.append(PartialFault(kind: kind, node: nodeName(settings.id), peer: nodeName(peer), relay: through))
         }
-        return disks + slow + links
+        return stalled + slow + links
     }
 }

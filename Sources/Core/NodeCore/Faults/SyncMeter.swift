@@ -32,7 +32,7 @@ package struct SyncMeter: Sendable {
     }
 
     /// Whether the disk is or may be slow. The host then probes it even while the node is idle, as a node that the others avoid is.
-    package var needsProbes: Bool { max(milliseconds, probes.last ?? 0) >= Self.resolution * SlowDisks.factorToStay }
+    package var needsProbes: Bool { max(milliseconds, probes.last ?? 0) >= Self.resolution * DiskHealth.factorToStay }
 
     /// Call once a second with the bytes that the process has written in that second.
     package mutating func tick(bytesWritten: UInt64) { recentBytes = recentBytes - recentBytes / 8 + bytesWritten }

@@ -31,7 +31,7 @@ struct Timeline {
     private var lines: [Line] = []
     private(set) var conditions: [Condition] = []
     /// For how many seconds in a row the catalog has had no leader.
-    var secondsWithoutLeader = 0
+    fileprivate var secondsWithoutLeader = 0
 
     /// Oldest first.
     var entries: [TimelineEntry] {
@@ -100,7 +100,7 @@ extension NodeServices {
         let leader = groups.leader(of: .catalog)
         let hasLeader = leader.map { swim.isPresent($0) } ?? false
         timeline.secondsWithoutLeader = hasLeader ? 0 : timeline.secondsWithoutLeader + 1
-        var current = stalledNodes.map(Timeline.Condition.stalledDisk) + slowDisks.nodes.map(Timeline.Condition.slowDisk)
+        var current = disks.stalled.map(Timeline.Condition.stalledDisk) + disks.slow.map(Timeline.Condition.slowDisk)
         for (peer, route) in routes.detours {
             let (cut, flapping) = (Timeline.Condition.cutLink(to: peer), Timeline.Condition.flappingLink(to: peer))
             if route.isCut || !route.isConnected && timeline.conditions.contains(cut) { current.append(cut) }

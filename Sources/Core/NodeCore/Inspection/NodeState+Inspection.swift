@@ -25,7 +25,7 @@ extension NodeState {
     package var undecidedGroups: [GroupID] { checker.undecidedGroups }
     package var uncheckedGroups: (pending: [GroupID], incomplete: [GroupID]) { checker.uncheckedGroups(node) }
 
-    package var partialFaults: [PartialFault] { node.partialFaults(for: nil) + node.spaceFaults + node.clockFaults }
+    package var partialFaults: [PartialFault] { node.partialFaults(for: nil) + maintenance.spaceFaults(node) + node.clockFaults }
     package var timeline: [TimelineEntry] { node.timeline.entries }
     package var corruptionMark: UInt64 { surveyor.corruptionMark(node) }
     package var lastCollection: CollectionOutcome? { maintenance.lastCollection }

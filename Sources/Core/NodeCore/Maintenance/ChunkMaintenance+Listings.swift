@@ -28,7 +28,7 @@ extension ChunkMaintenance {
             rounds.remote.noteUnreplicated(record.group)
             let alive = record.plan.replicas.filter { $0.node != node.settings.id && node.swim.member($0.node)?.status == .alive }
             let near = alive.filter { $0.region == here }
-            let (choices, id) = (near.isEmpty ? alive : near, node.generator.next())
+            let (choices, id) = (near.isEmpty ? alive : near, node.nextRandom())
             guard !choices.isEmpty else {
                 failListing(of: record.group, node)
                 continue

@@ -21,8 +21,7 @@ extension ChunkMaintenance {
         let isLimited = !isAutomatic || !node.settings.hasBucket && (isMove || Expiry.storesTrash(node))
         guard !isLimited || moveBudget.take(chunks.reduce(0) { $0 + UInt64($1.length) }, isAutomatic: isAutomatic) else {
             let name = node.withRecord(of: group) { $0.label } ?? "\(group)"
-            node.moveRefusedAt = node.now
-            if moveBudget.shouldReport() { node.deferred.append(.publish(.movePaused(name: name))) }
+            if moveBudget.noteRefusal(now: node.now) { node.deferred.append(.publish(.movePaused(name: name))) }
             throw .failure(FileFailure(.noSpace, operation: "move", object: "'\(name)'", cause: "the disk is nearly full"))
         }
         progress.background.hasSpace = true

@@ -1,3 +1,4 @@
+import Catalog
 import FileAPI
 import Primitives
 
@@ -44,15 +45,16 @@ struct ChunkMaintenance {
             rounds.noteMissing()
             expedite(node)
         case .collect(let request): rounds.request(request.id, horizon: request.idle.map { node.now - $0 })
-        case .collected: node.lowDisk.endCollection(now: node.now)
-        case .arrived, .touched, .storeFailed, .survey, .adopted: break
+        case .arrived, .touched, .storeFailed, .survey, .adopted, .collected: break
         }
     }
 
-    mutating func noteDisk(capacity: UInt64, free: UInt64, _ node: inout NodeServices) {
-        moveBudget.measured(capacity: capacity, free: free)
-        node.lowDisk.measured = (capacity, free)
-        node.lowDisk.measuredAt = node.wallTime
+    mutating func noteDisk(capacity: UInt64, free: UInt64) { moveBudget.measured(capacity: capacity, free: free) }
+
+    /// A move retries at least every five minutes.
+    func spaceFaults(_ node: NodeServices) -> [PartialFault] {
+        guard let time = moveBudget.refusedAt, node.now < time + .seconds(330), !node.catalog.unsettled.isEmpty else { return [] }
+        return [PartialFault(kind: .lowDisk, node: node.nodeName(node.settings.id))]
     }
 
     /// Runs every second.
@@ -93,7 +95,6 @@ struct ChunkMaintenance {
         switch task {
         case .repair(let group, let chunks): try performRepair(group, chunks, &node, &mover, &progress)
         case .checkSurplus(let check): try checkSurplus(check, &node, mover, &progress)
-        case .dropUndo(let group): try Expiry.performUndoDrop(of: group, &node, &progress)
         case .listReferences(let scan):
             let request = ContentRequest.references(scan: scan.id, page: scan.page)
             _ = try node.step(Step(.call), &progress) { node, token in
@@ -106,7 +107,6 @@ struct ChunkMaintenance {
         switch task {
         case .repair(_, let chunks): finishRepair(chunks, failure, &node)
         case .checkSurplus(let check): endSurplusCheck(check, failure == nil ? progress.background.surplus : nil, &node)
-        case .dropUndo(let group): Expiry.finishUndoDrop(of: group, failure, &node)
         case .listReferences(let scan): endListing(scan, progress.result(of: Step(.call)), &node)
         }
     }

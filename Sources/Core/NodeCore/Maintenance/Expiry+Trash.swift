@@ -8,43 +8,42 @@ extension Expiry {
     private static var lowDiskBytes: UInt64 { 10 << 30 }
 
     /// Runs every second.
-    static func emptyTrashIfDue(filesLeft: UInt64, _ node: inout NodeServices) {
+    mutating func emptyTrashIfDue(filesLeft: UInt64, _ node: inout NodeServices) {
         let isLow: Bool = isDiskLow(node)
         let needsTrashSpace: Bool = freeUndoHistory(isLow: isLow, &node)
         guard node.now.nanoseconds / 1_000_000_000 % 5 == 0, node.supports(.trash) else { return }
         let (trash, time) = (node.catalog.trash, node.wallTime)
         let now = node.now
-        if node.knowsCatalog, node.hasCheckedClock { node.clock.trashTimers.follow(trash.compactMap(\.deletion), time: time, now: now) }
-        if !isLow, diskSpace(node).capacity > 0 { node.lowDisk.hasHadFreeSpace = true }
+        if node.knowsCatalog, node.hasCheckedClock { trashTimers.follow(trash.compactMap(\.deletion), time: time, now: now) }
+        if !isLow, diskSpace(node).capacity > 0 { lowDisk.hasHadFreeSpace = true }
         guard !trash.isEmpty else { return }
         if needsTrashSpace { empty(trash.filter({ takesSpace($0, node) }), .lowDisk, &node) }
         empty(beyondFileLimit(trash, filesLeft: filesLeft, node), .fileLimit, &node)
         guard node.groups.leads(.catalog) else { return }
-        let timers = node.clock.trashTimers
-        empty(trash.filter { $0.deletion.map { $0.expires <= time && timers.hasElapsed($0, now: now) } ?? false }, .expired, &node)
+        empty(trash.filter { $0.deletion.map { $0.expires <= time && trashTimers.hasElapsed($0, now: now) } ?? false }, .expired, &node)
         empty(trash.suffix(max(0, node.catalog.filesystems.count - CatalogLimits.filesystems / 10 * 9)), .fullCatalog, &node)
     }
 
     /// With a bucket the disk is a cache. It runs low only while uploads fail, and the trash does not free it.
-    private static func isDiskLow(_ node: NodeServices) -> Bool {
+    private func isDiskLow(_ node: NodeServices) -> Bool {
         let disk = diskSpace(node)
-        return !node.settings.hasBucket && disk.free < min(disk.capacity / 10, lowDiskBytes)
+        return !node.settings.hasBucket && disk.free < min(disk.capacity / 10, Self.lowDiskBytes)
     }
 
     /// The capacity is 0 if it is unknown.
-    private static func diskSpace(_ node: NodeServices) -> (capacity: UInt64, free: UInt64) {
-        if let measured = node.lowDisk.measured { return measured }
+    private func diskSpace(_ node: NodeServices) -> (capacity: UInt64, free: UInt64) {
+        if let measured = lowDisk.measured { return measured }
         guard let facts = node.swim.member(node.settings.id)?.facts else { return (0, 0) }
         return (facts.capacityBytes, facts.freeBytes)
     }
 
     /// A disk that has been low since the node started may have refused all content. It counts only for a file system that had settled
     /// on the node before its deletion, so that adding a node destroys nothing.
-    private static func takesSpace(_ record: FilesystemRecord, _ node: NodeServices) -> Bool {
-        guard storesContent(of: record, node) else { return false }
+    private func takesSpace(_ record: FilesystemRecord, _ node: NodeServices) -> Bool {
+        guard Self.storesContent(of: record, node) else { return false }
         // Space may have been freed since a measurement from before the deletion.
-        if let measuredAt = node.lowDisk.measuredAt, let deletion = record.deletion, measuredAt < deletion.at { return false }
-        guard !node.lowDisk.hasHadFreeSpace else { return true }
+        if let measuredAt = lowDisk.measuredAt, let deletion = record.deletion, measuredAt < deletion.at { return false }
+        guard !lowDisk.hasHadFreeSpace else { return true }
         guard let joined = node.directory[node.settings.id]?.joined, let deletion = record.deletion else { return false }
         return joined <= deletion.at && !node.catalog.isUnsettled(record)
     }
@@ -60,13 +59,15 @@ extension Expiry {
 
     /// Call with the records that the catalog has just changed. A periodic round would keep recently written chunks for the grace
     /// period, while writes fail.
-    static func collectIfLow(after changed: [FilesystemRecord], _ node: inout NodeServices) {
-        guard isDiskLow(node), changed.contains(where: { !$0.isStored && !$0.isEphemeral && storesContent(of: $0, node) }) else { return }
+    func collectIfLow(after changed: [FilesystemRecord], _ node: inout NodeServices) {
+        guard isDiskLow(node), changed.contains(where: { !$0.isStored && !$0.isEphemeral && Self.storesContent(of: $0, node) }) else {
+            return
+        }
         node.emit(.publish(.spaceNeeded))
     }
 
     /// The trash does not count toward the limit on files. It may use what the limit leaves, most recently deleted first.
-    private static func beyondFileLimit(_ trash: [FilesystemRecord], filesLeft: UInt64, _ node: NodeServices) -> [FilesystemRecord] {
+    private func beyondFileLimit(_ trash: [FilesystemRecord], filesLeft: UInt64, _ node: NodeServices) -> [FilesystemRecord] {
         var left = filesLeft
         return trash.filter { record in
             let files = node.groups.with(record.group) { max($0.inodes, 1) - 1 } ?? 0
@@ -76,7 +77,7 @@ extension Expiry {
         }
     }
 
-    private static func empty(_ records: [FilesystemRecord], _ reason: TrashDisposal.Reason, _ node: inout NodeServices) {
+    private func empty(_ records: [FilesystemRecord], _ reason: TrashDisposal.Reason, _ node: inout NodeServices) {
         guard !records.isEmpty else { return }
         let chosen = records.suffix(TrashDisposal.limit)
         node.emit(

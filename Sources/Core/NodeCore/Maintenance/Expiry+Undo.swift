@@ -10,68 +10,73 @@ extension Expiry {
     /// A node that has never had free space counts for an older volume only this many seconds after it joined.
     private static var probationSeconds: Int64 { 86_400 }
 
+    mutating func noteDisk(capacity: UInt64, free: UInt64, at time: WallTime) {
+        (lowDisk.measured, lowDisk.measuredAt) = ((capacity, free), time)
+    }
+    mutating func endCollection(now: Instant) { lowDisk.endCollection(now: now) }
+
     /// Runs every second. Returns true if the disk is low although no undo history is left to free.
-    static func freeUndoHistory(isLow: Bool, _ node: inout NodeServices) -> Bool {
+    mutating func freeUndoHistory(isLow: Bool, _ node: inout NodeServices) -> Bool {
         guard node.supports(.undoHistory) else { return isLow }
         let now: Instant = node.now
-        switch node.lowDisk.phase {
-        case .idle: if isLow { beginDrops(&node) }
-        case .dropping(let until): if !isLow || until <= now { node.lowDisk.queue = [] }
-        case .collecting(let until): if until <= now { node.lowDisk.endCollection(now: now) }
+        switch lowDisk.phase {
+        case .idle: if isLow { beginDrops(node) }
+        case .dropping(let until): if !isLow || until <= now { lowDisk.queue = [] }
+        case .collecting(let until): if until <= now { lowDisk.endCollection(now: now) }
         case .exhausted(let until):
             if !isLow {
-                node.lowDisk.phase = .idle
-                node.lowDisk.isInTimeline = false
+                lowDisk.phase = .idle
+                lowDisk.isInTimeline = false
             } else if until <= now {
-                beginDrops(&node)
+                beginDrops(node)
             }
         }
-        if case .dropping = node.lowDisk.phase { continueDrops(&node) }
-        guard case .exhausted = node.lowDisk.phase else { return false }
+        if case .dropping = lowDisk.phase { continueDrops(&node) }
+        guard case .exhausted = lowDisk.phase else { return false }
         return isLow
     }
 
-    private static func beginDrops(_ node: inout NodeServices) {
+    private mutating func beginDrops(_ node: NodeServices) {
         var groups: [GroupID] = []
         for record in node.catalog.filesystems.values where record.isStored && record.kind == .volume {
             if historyTakesSpace(of: record, node) { groups.append(record.group) }
         }
-        node.lowDisk.queue = groups
-        node.lowDisk.phase = .dropping(until: LowDisk.deadline(from: node.now))
+        lowDisk.queue = groups
+        lowDisk.phase = .dropping(until: LowDisk.deadline(from: node.now))
     }
 
     /// A disk that has been low since the node started may have refused all content, and adding a node must destroy nothing.
-    private static func historyTakesSpace(of record: FilesystemRecord, _ node: NodeServices) -> Bool {
-        guard storesContent(of: record, node) else { return false }
-        guard !node.lowDisk.hasHadFreeSpace else { return true }
+    private func historyTakesSpace(of record: FilesystemRecord, _ node: NodeServices) -> Bool {
+        guard Self.storesContent(of: record, node) else { return false }
+        guard !lowDisk.hasHadFreeSpace else { return true }
         guard let joined = node.directory[node.settings.id]?.joined, !node.catalog.isUnsettled(record) else { return false }
-        return joined <= record.created || node.wallTime.seconds - joined.seconds >= probationSeconds
+        return joined <= record.created || node.wallTime.seconds - joined.seconds >= Self.probationSeconds
     }
 
-    private static func continueDrops(_ node: inout NodeServices) {
-        while node.lowDisk.inFlight < dropsInFlight, !node.requests.isFull, let group = node.lowDisk.queue.popLast() {
-            if node.startTask(.maintenance(.dropUndo(group)), within: .seconds(10)) == nil { node.lowDisk.inFlight += 1 }
+    private mutating func continueDrops(_ node: inout NodeServices) {
+        while lowDisk.inFlight < Self.dropsInFlight, !node.requests.isFull, let group = lowDisk.queue.popLast() {
+            if node.startTask(.dropUndo(group), within: .seconds(10)) == nil { lowDisk.inFlight += 1 }
         }
-        guard node.lowDisk.queue.isEmpty, node.lowDisk.inFlight == 0 else { return }
+        guard lowDisk.queue.isEmpty, lowDisk.inFlight == 0 else { return }
         reportDrops(&node)
         let deadline: Instant = LowDisk.deadline(from: node.now)
-        if exchange(&node.lowDisk.hasGarbage, with: false) {
-            node.lowDisk.phase = .collecting(until: deadline)
+        if exchange(&lowDisk.hasGarbage, with: false) {
+            lowDisk.phase = .collecting(until: deadline)
             node.emit(.publish(.spaceNeeded))
         } else {
-            node.lowDisk.phase = .exhausted(until: deadline)
+            lowDisk.phase = .exhausted(until: deadline)
         }
     }
 
-    private static func reportDrops(_ node: inout NodeServices) {
-        let dropped: [GroupID] = exchange(&node.lowDisk.dropped, with: [])
+    private mutating func reportDrops(_ node: inout NodeServices) {
+        let dropped: [GroupID] = exchange(&lowDisk.dropped, with: [])
         guard !dropped.isEmpty else { return }
         var names: [String] = []
         for group in dropped.prefix(20) {
             if let record = node.catalog.filesystem(of: group) { names.append(node.subject(of: record)) }
         }
         node.emit(.publish(.droppedUndoHistory(names: names, count: dropped.count)))
-        guard !exchange(&node.lowDisk.isInTimeline, with: true) else { return }
+        guard !exchange(&lowDisk.isInTimeline, with: true) else { return }
         // Every token may read a fault, so it names no volume.
         let (name, time) = (node.nodeName(node.settings.id), node.wallTime)
         node.timeline.add(.fault, "The disk of ", name, " ran low, so undo history was dropped", at: time)
@@ -82,10 +87,10 @@ extension Expiry {
         try node.proposeUnstamped(.namespace(command), to: group, &progress)
     }
 
-    static func finishUndoDrop(of group: GroupID, _ failure: FileFailure?, _ node: inout NodeServices) {
-        node.lowDisk.inFlight -= 1
-        if failure == nil { node.lowDisk.dropped.append(group) }
-        if failure == nil || failure?.code == .exists { node.lowDisk.hasGarbage = true }
+    mutating func finishUndoDrop(of group: GroupID, _ failure: FileFailure?) {
+        lowDisk.inFlight -= 1
+        if failure == nil { lowDisk.dropped.append(group) }
+        if failure == nil || failure?.code == .exists { lowDisk.hasGarbage = true }
     }
 
     /// The leader's refusal of a drop that would change nothing. The code `exists` reports a recent drop: disks tend to run low together,

@@ -3,7 +3,15 @@ import Namespace
 import Primitives
 
 /// The periodic duties of leaders that end things: apps, tokens, abandoned uploads, old versions and the trash. All of them are proposals.
-enum Expiry {
+struct Expiry {
+    var lowDisk = LowDisk()
+    var trashTimers = TrashTimers()
+    private var retentionChecks = RetentionChecks()
+
+    func checkInvariants(_ node: NodeServices) {
+        precondition(lowDisk.inFlight == 0 || !node.requests.isEmpty, "no request drops undo history")
+    }
+
     /// Once a second at the catalog's leader: stops apps whose heartbeats have ceased, which deletes their ephemeral file systems.
     static func expireApps(_ node: inout NodeServices) {
         var running: [(key: AppID, seconds: UInt32)] = []
@@ -47,20 +55,20 @@ enum Expiry {
     private static var expiryCheckSeconds: Int64 { 10 }
 
     /// Runs every second, for a tenth of the groups. The leader drops expired versions, which no commit does on an idle volume.
-    static func expireVersions(_ node: inout NodeServices) {
+    mutating func expireVersions(_ node: inout NodeServices) {
         guard node.supports(.versionPruning), node.hasCheckedClock else { return }
-        let period = UInt64(expiryCheckSeconds)
+        let period = UInt64(Self.expiryCheckSeconds)
         let slot = UInt64(truncatingIfNeeded: node.now.nanoseconds / 1_000_000_000) % period
         let limit: VersionLimit = node.supports(.undoHistory) ? .retention : .configuredAge
-        node.retentionChecks.forgetOverdue(now: node.now)
+        retentionChecks.forgetOverdue(now: node.now)
         for group in node.groups.keys(where: { $0.isLeader }) where group.rawValue % period == slot {
-            guard !node.requests.isFull, hasExpiredVersions(group, by: limit, &node) else { continue }
+            guard !node.requests.isFull, hasExpiredVersions(group, by: limit, node) else { continue }
             let command = NamespaceCommand(.pruneVersions(limit), context: CommandContext(time: node.wallTime))
-            node.proposeInBackground(.namespace(command), to: group, onlyAsLeader: true, within: .seconds(expiryCheckSeconds))
+            node.proposeInBackground(.namespace(command), to: group, onlyAsLeader: true, within: .seconds(Self.expiryCheckSeconds))
         }
     }
 
-    private static func hasExpiredVersions(_ group: GroupID, by limit: VersionLimit, _ node: inout NodeServices) -> Bool {
+    private mutating func hasExpiredVersions(_ group: GroupID, by limit: VersionLimit, _ node: NodeServices) -> Bool {
         guard let files = node.groups.files(of: group) else { return false }
         let (time, now) = (node.wallTime, node.now)
         // Any command lets holds lapse.
@@ -68,9 +76,9 @@ enum Expiry {
         let state: NamespaceState = files.namespace
         guard state.settings.versionAgeKept != nil || !state.undo.entries.isEmpty else { return false }
         let applied: UInt64 = node.groups.with(group) { $0.applied } ?? 0
-        guard node.retentionChecks.isDue(group, applied: applied, now: now) else { return false }
+        guard retentionChecks.isDue(group, applied: applied, now: now) else { return false }
         let hasExpired: Bool = limit == .retention ? state.isRetentionDue(at: time) : !state.versionsDropped(by: limit, at: time).isEmpty
-        if !hasExpired { node.retentionChecks.postpone(group, applied: applied, window: state.settings.undoWindow, now: now) }
+        if !hasExpired { retentionChecks.postpone(group, applied: applied, window: state.settings.undoWindow, now: now) }
         return hasExpired
     }
 }

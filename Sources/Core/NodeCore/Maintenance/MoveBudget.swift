@@ -1,4 +1,5 @@
 import Placement
+import Primitives
 
 /// The disk space that moves may take until the disk is measured again.
 struct MoveBudget {
@@ -9,6 +10,8 @@ struct MoveBudget {
     /// Since the last measurement. The next one may not show these bytes yet.
     private var taken: UInt64 = 0
     private var hasRefused = false
+    /// When the chunks of a move were last refused for lack of space.
+    private(set) var refusedAt: Instant?
 
     var isMeasured: Bool { left != nil }
 
@@ -27,6 +30,9 @@ struct MoveBudget {
         return true
     }
 
-    /// Returns true once for each measurement.
-    mutating func shouldReport() -> Bool { !exchange(&hasRefused, with: true) }
+    /// Returns whether to report the refusal, which is true once for each measurement.
+    mutating func noteRefusal(now: Instant) -> Bool {
+        refusedAt = now
+        return !exchange(&hasRefused, with: true)
+    }
 }

@@ -29,7 +29,7 @@ extension Rebalancer {
             planning.distances.add(sample, now: node.now)
         }
         let outlook = MovePlanner.Outlook(
-            applied: node.groups.with(.catalog) { $0.applied } ?? 0, lost: lost, absent: node.swim.absentMembers + node.stalledNodes,
+            applied: node.groups.with(.catalog) { $0.applied } ?? 0, lost: lost, absent: node.swim.absentMembers + node.disks.stalled,
             distancesSampled: planning.distances.sampled, period: node.now.nanoseconds / 600_000_000_000)
         guard !planning.isQuiet(outlook) else { return }
         let table = node.regionTable()

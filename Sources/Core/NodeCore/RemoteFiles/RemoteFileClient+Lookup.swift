@@ -55,7 +55,7 @@ extension RemoteFileClient {
     ) throws(Interrupt) -> [FileResult] {
         progress.remote.beginCheck(CheckedChange(user: user, telling: [FilePath(base: directory, components: [])]))
         var object = object
-        if !progress.hasBegun(Step(.call)) { object.verifier = max(1, node.generator.next()) }
+        if !progress.hasBegun(Step(.call)) { object.verifier = max(1, node.nextRandom()) }
         return try compound(Step(.call), [.make(directory: directory, name: name, object)], session, change: true, &node, &progress).results
     }
 

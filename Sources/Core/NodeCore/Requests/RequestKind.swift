@@ -32,6 +32,8 @@ enum BackgroundWork {
     indirect case checkReplicas(ReplicaCheck)
     /// Brings all replicas here up to date, before their chunks are marked.
     case confirmReplicas
+    /// Has the leader of a volume drop its undo history, because this disk is low.
+    case dropUndo(GroupID)
     /// Waits for the chunks of a version that belong on this node.
     case awaitChunks(GroupID, VersionID, [ChunkReference])
     /// The leader of a group has a node, possibly itself, fetch its share of chunks.
@@ -74,8 +76,6 @@ enum MaintenanceWork {
     case checkSurplus(SurplusCheck)
     /// Fetches a page of the references of a volume without a replica here.
     case listReferences(RemoteScan)
-    /// Has the leader of a volume drop its undo history, because this disk is low.
-    case dropUndo(GroupID)
 }
 
 enum AdmissionWork {

@@ -1,3 +1,4 @@
+import Catalog
 import FileAPI
 import Namespace
 import Primitives
@@ -8,13 +9,13 @@ struct ClientSession {
     let filesystem: FilesystemID
     let group: GroupID
     let options: SessionOptions
-    var lastUse: Instant
+    fileprivate(set) var lastUse: Instant
     /// Operations under way; a session in use is not idle.
-    var active = 0
+    fileprivate(set) var active = 0
     /// Its file system is gone; every operation fails with ESTALE.
-    var isDeleted = false
+    fileprivate(set) var isDeleted = false
     /// Its file system is deleted, but may return from the trash. New operations fail with ESTALE; the session keeps its chunks and locks.
-    var isSuspended = false
+    fileprivate(set) var isSuspended = false
 
     var context: SessionContext { SessionContext(id: id, filesystem: filesystem, group: group, options: options) }
 
@@ -24,6 +25,35 @@ struct ClientSession {
         switch operation {
         case .sessionStatus, .close, .commit, .reload: options.journal != nil
         default: operation.releasesClaim
+        }
+    }
+}
+
+/// The open sessions of both kinds of file system. The accessors are inlined, like those of `Replicas`.
+struct ClientSessions {
+    private var table = OrderedTable<SessionID, ClientSession>()
+
+    var count: Int { table.count }
+    @inline(__always) subscript(id: SessionID) -> ClientSession? { table[id] }
+    @inline(__always) func with<Result>(_ id: SessionID, _ body: (ClientSession) -> Result) -> Result? { table.with(id, body) }
+    func keys(where isWanted: (ClientSession) -> Bool) -> [SessionID] { table.keys(where: isWanted) }
+
+    mutating func add(_ new: SessionContext, isSuspended: Bool, now: Instant) {
+        table[new.id] = ClientSession(
+            id: new.id, filesystem: new.filesystem, group: new.group, options: new.options, lastUse: now, isSuspended: isSuspended)
+    }
+
+    mutating func remove(_ id: SessionID) -> ClientSession? { table.remove(id) }
+    mutating func noteUse(of id: SessionID, now: Instant) { _ = table.update(id) { $0.lastUse = now } }
+    mutating func beginOperation(in id: SessionID, now: Instant) { _ = table.update(id) { ($0.active, $0.lastUse) = ($0.active + 1, now) } }
+    mutating func endOperation(in id: SessionID) { _ = table.update(id) { $0.active -= $0.active > 0 ? 1 : 0 } }
+
+    /// Suspends the sessions of deleted file systems, ends those of destroyed ones, and resumes those of undeleted ones.
+    mutating func followDeletions(in state: CatalogState) {
+        for (id, session) in table {
+            let (isActive, isStored) = state.filesystems.with(session.filesystem) { ($0.isActive, $0.isStored) } ?? (false, false)
+            guard !isActive || session.isSuspended else { continue }
+            _ = table.update(id) { ($0.isSuspended, $0.isDeleted) = (!isActive, $0.isDeleted || !isStored) }
         }
     }
 }

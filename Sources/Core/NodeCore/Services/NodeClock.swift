@@ -18,7 +18,6 @@ struct NodeClock {
     private static let sampleLifetime = Duration.seconds(3_600)
 
     let startedAt: Instant
-    var trashTimers = TrashTimers()
     /// Whether any peer has reported its time since the node started.
     private(set) var hasAnswer = false
     /// The local wall clock minus monotonic time, in nanoseconds.

@@ -9,12 +9,12 @@ import Primitives
 extension NodeServices {
     /// Sets the free space of a file system, from its quota and from the disk usage that the nodes gossip.
     func withFreeSpace(_ statistics: FilesystemStatistics, of group: GroupID) -> FilesystemStatistics {
-        let disks = placement(of: group)?.room { node in
+        let space = placement(of: group)?.room { node in
             guard let facts = swim.member(node)?.facts, facts.capacityBytes > 0 else { return nil }
             return facts.freeBytes
         }
         var statistics = statistics
-        statistics.freeBytes = [disks, statistics.unusedQuota].compactMap(\.self).min()
+        statistics.freeBytes = [space, statistics.unusedQuota].compactMap(\.self).min()
         return statistics
     }
 
@@ -66,7 +66,7 @@ extension NodeServices {
                     Catalog.RegionTable.Node(id: NodeID(UInt64($0.offset) + 1), region: $0.element.region)
                 })
         for member in swim.absentMembers { table.setAlive(member, false) }
-        for member in stalledNodes where member != settings.id { table.setAlive(member, false) }
+        for member in disks.stalled where member != settings.id { table.setAlive(member, false) }
         return table
     }
 

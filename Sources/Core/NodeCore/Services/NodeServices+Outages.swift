@@ -34,7 +34,7 @@ extension NodeServices {
         let replica: (voters: [NodeID], leader: NodeID?)? = groups.with(group) { ($0.configuration.voters, $0.leader) }
         let configured = replica?.voters ?? []
         let voters = isSettled || configured.isEmpty ? planned : configured
-        let down = voters.filter { !swim.isPresent($0) || stalledNodes.contains($0) }
+        let down = voters.filter { !swim.isPresent($0) || disks.stalled.contains($0) }
         let removed = down.filter { directory[$0]?.state == .removed }
         // During a move the planned voters are not yet those that count.
         if !removed.isEmpty, 2 * removed.count >= voters.count, isSettled || !configured.isEmpty { return outage(.lost, removed) }

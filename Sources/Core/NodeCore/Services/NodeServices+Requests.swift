@@ -71,13 +71,6 @@ extension NodeServices {
         admit(.background(task), deadline: now + limit)
     }
 
-    /// Requests one turn of the background walks over chunks. Turns are 20 ms apart, so that a long walk cannot cause an election. A walk
-    /// handles a shared chunk once in each turn.
-    mutating func armMaintenanceTimer() {
-        guard !exchange(&isMaintenanceTimerArmed, with: true) else { return }
-        emit(.startTimer(.upkeep, generation: 0, at: now + .milliseconds(20)))
-    }
-
     /// Begins a step on the first run. On later runs it returns the step's result, or keeps waiting.
     mutating func step(_ step: Step, _ progress: inout RequestProgress, begin: (inout NodeServices, WaitToken) -> Void) throws(Interrupt)
         -> StepValue

@@ -37,7 +37,7 @@ extension NodeServices {
         }
         guard serves(record) else { throw refusalOfRegion(record.group, FileFailure.Wording.openSession) }
         // Serial numbers in ids with an owner wrap around, and a long-lived session may still have this one.
-        while sessions.contains(identifiers.nextSession(owner: options.owner)) { identifiers.advanceSession() }
+        while sessions[identifiers.nextSession(owner: options.owner)] != nil { identifiers.advanceSession() }
         var options = options
         // The journal moves into the volume session.
         if options.journal != nil { options.journal = [] }
@@ -47,9 +47,8 @@ extension NodeServices {
 
     mutating func addSession(_ new: SessionContext) {
         identifiers.advanceSession()
-        var session = ClientSession(id: new.id, filesystem: new.filesystem, group: new.group, options: new.options, lastUse: now)
-        session.isSuspended = catalogRecord(new.filesystem)?.deletion != nil
-        sessions[new.id] = session
+        let isInTrash = catalogRecord(new.filesystem)?.deletion != nil
+        sessions.add(new, isSuspended: isInTrash, now: now)
     }
 
     func isDeleted(_ session: SessionID) -> Bool { sessions.with(session) { $0.isDeleted } ?? true }
@@ -73,8 +72,7 @@ extension NodeServices {
         var context = session.context
         context.mark = progress.session.mark
         guard progress.session.admitOnce() else { return (context, false) }
-        let time = now
-        _ = sessions.update(id) { ($0.active, $0.lastUse) = ($0.active + 1, time) }
+        sessions.beginOperation(in: id, now: now)
         if session.isSuspended, !session.allowsInTrash(operation) { throw deleted() }
         let (isReadOnly, isNFS) = (session.options.readOnly || session.options.version != nil, session.filesystem.kind == .nfs)
         if isReadOnly, operation.isChange { throw .refusal(.readOnly, operation, "the session is read-only") }

@@ -13,35 +13,28 @@ import Primitives
 struct NodeServices {
     let settings: NodeSettings
     let cluster: ClusterConfig
-    var generator: SeededGenerator
-    var now: Instant
+    private var generator: SeededGenerator
+    private(set) var now: Instant
+    private(set) var isMaintenanceTimerArmed = false
+    private(set) var swim: SWIMState
+    /// The catalog's nodes, copied when they change.
+    private(set) var directory = OrderedTable<NodeID, NodeRecord>()
+
+    /// The host's array while an event is handled. Parts only append to it, and only add to the counters.
+    var effects: [Effect] = []
+    var counters = Counters()
+
+    // Each of these keeps its state private, and changes only through its own methods (`NodePartsTests`).
     var clock: NodeClock
     var identifiers: IdentifierSource
-    var counters = Counters()
-    /// The host's array while an event is handled.
-    var effects: [Effect] = []
     var deferred = DeferredEffects()
-    var isMaintenanceTimerArmed = false
-
-    var swim: SWIMState
-    /// The catalog's nodes, copied when they change.
-    var directory = OrderedTable<NodeID, NodeRecord>()
     var routes = PeerRoutes()
+    var disks = DiskHealth()
     var timeline = Timeline()
-    /// The nodes whose disks are stalled, by id; possibly this one.
-    var stalledNodes: [NodeID] = []
-    var isDiskStalled: Bool { stalledNodes.contains(settings.id) }
-    var slowDisks = SlowDisks()
-    var lowDisk = LowDisk()
-    var retentionChecks = RetentionChecks()
-    /// When this node last refused the chunks of a move for lack of space.
-    var moveRefusedAt: Instant?
-
     var groups: Replicas
     var touches = GroupTouches()
     var writerTallies = WriterTallies()
-
-    var sessions = OrderedTable<SessionID, ClientSession>()
+    var sessions = ClientSessions()
     var requests: RequestScheduler
     var calls: CallTable
     var proposers = Proposers()
@@ -64,6 +57,21 @@ struct NodeServices {
     }
 
     mutating func emit(_ effect: Effect) { effects.append(effect) }
+    mutating func advance(to time: Instant) { now = time }
+    mutating func nextRandom() -> UInt64 { generator.next() }
+    mutating func handleGossip(_ event: SWIMEvent, into out: inout [SWIMEffect]) { swim.handle(event, now: now, into: &out) }
+    mutating func copyNodes(of state: CatalogState) {
+        for (id, record) in state.nodes where directory[id] != record { directory[id] = record }
+    }
+
+    /// Requests one turn of the background walks over chunks. Turns are 20 ms apart, so that a long walk cannot cause an election. A walk
+    /// handles a shared chunk once in each turn.
+    mutating func armMaintenanceTimer() {
+        guard !exchange(&isMaintenanceTimerArmed, with: true) else { return }
+        emit(.startTimer(.upkeep, generation: 0, at: now + .milliseconds(20)))
+    }
+
+    mutating func maintenanceTimerFired() { isMaintenanceTimerArmed = false }
 
     func checkInvariants() {
         requests.checkInvariants()

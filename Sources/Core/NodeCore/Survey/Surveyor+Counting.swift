@@ -32,7 +32,7 @@ extension Surveyor {
                 case .missing(let ids)?: missing = Set(ids)
                 case nil:
                     // A stalled node answers at once or not at all.
-                    let isStalled = node.stalledNodes.contains(peer)
+                    let isStalled = node.disks.stalled.contains(peer)
                     let patience = Step(.wait, isStalled ? purposes.count + round : round)
                     node.requests.startTimer(patience, until: node.now + .seconds(isStalled ? 1 : 10), &progress)
                     if progress.hasEnded(patience) { fallthrough }

@@ -1,11 +1,11 @@
 import Membership
 import Primitives
 
-/// The disks that are much slower than the rest of the cluster's.
+/// The disks that are stalled, and those that are much slower than the rest of the cluster's.
 ///
 /// Each node gossips its sync time, compares it with those of its peers, and gossips its own verdict, so that all nodes agree. A disk is
 /// slow only if half of the nodes have a much faster one: where all disks are slow, there is nothing to gain by avoiding any.
-struct SlowDisks {
+struct DiskHealth {
     /// Older versions do not gossip their sync time, so a missing label does not show that their disk is fast.
     static let wireVersion: UInt32 = 8
     static let (factorToBegin, factorToStay) = (8, 4)
@@ -14,9 +14,10 @@ struct SlowDisks {
     private static let timeKey = "sync_ms"
     static var label: MemberLabel { MemberLabel("slow_disk", "1") }
 
-    /// By id; possibly this node.
-    var nodes: [NodeID] = []
-    var ownTime = SyncTime()
+    /// Both are sorted by id, and may include this node.
+    private(set) var stalled: [NodeID] = []
+    private(set) var slow: [NodeID] = []
+    private(set) var ownTime = SyncTime()
     private var secondsSlow = 0
 
     static func milliseconds(in facts: MemberFacts) -> Int {
@@ -25,16 +26,27 @@ struct SlowDisks {
 
     func labels(of own: NodeID) -> [MemberLabel] {
         (ownTime.milliseconds > 0 ? [MemberLabel(Self.timeKey, String(ownTime.milliseconds))] : [])
-            + (nodes.contains(own) ? [Self.label] : [])
+            + (slow.contains(own) ? [Self.label] : [])
+    }
+
+    /// These three return whether the state has changed.
+    mutating func setStalled(_ node: NodeID, _ isStalled: Bool) -> Bool { Self.set(node, in: &stalled, isStalled) }
+    mutating func setSlow(_ node: NodeID, _ isSlow: Bool) -> Bool { Self.set(node, in: &slow, isSlow) }
+    mutating func setOwnTime(_ time: SyncTime) -> Bool { exchange(&ownTime, with: time).milliseconds != time.milliseconds }
+
+    private static func set(_ node: NodeID, in nodes: inout [NodeID], _ isMember: Bool) -> Bool {
+        guard nodes.contains(node) != isMember else { return false }
+        nodes = isMember ? (nodes + [node]).sorted() : nodes.filter { $0 != node }
+        return true
     }
 
     /// Runs every second. Returns whether this node's disk is slow. One that is stalled does not become slow as well.
-    mutating func judge(_ own: NodeID, among members: () -> [MemberRecord], stalled: [NodeID]) -> Bool {
-        let wasSlow = nodes.contains(own)
+    mutating func judge(_ own: NodeID, among swim: SWIMState) -> Bool {
+        let wasSlow = slow.contains(own)
         let limit = ownTime.milliseconds / (wasSlow ? Self.factorToStay : Self.factorToBegin)
         var isSlow = limit >= SyncMeter.resolution && (wasSlow || ownTime.isConfirmed && !stalled.contains(own))
         if isSlow {
-            let present = members().filter { $0.status.isPresent }
+            let present = swim.members.filter { $0.status.isPresent }
             let faster = present.count { peer in
                 peer.id != own && !stalled.contains(peer.id) && peer.facts.wireVersion >= Self.wireVersion
                     && Self.milliseconds(in: peer.facts) <= limit
