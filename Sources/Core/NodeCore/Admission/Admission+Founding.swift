@@ -45,9 +45,7 @@ extension Admission {
     }
 
     private func isFounder(_ request: JoinRequest, _ node: NodeServices) -> Bool {
-        let position = Int(clamping: request.node.rawValue) - 1
-        guard node.cluster.founders.indices.contains(position) else { return false }
-        return node.cluster.founders[position].name == request.introduction.name
+        node.founder(request.node)?.name == request.introduction.name
     }
 
     /// Admits this founder once enough others are new. Any node that knows the cluster refuses a founder that has lost its disk, even

@@ -48,6 +48,20 @@ struct OutgoingCall {
         }
     }
 
+    /// The call as its receiver serves it.
+    var request: (call: Call, attachment: Payload?) {
+        switch body {
+        case .propose(let envelope): (.propose(group, envelope: envelope), nil)
+        case .compound(let compound, let stamp, let payload): (.compound(compound, stamp), payload)
+        case .awaitApplied(let index): (.awaitApplied(group, index: index), nil)
+        case .bring(let chunks): (.bring(group, chunks), nil)
+        case .content(let request): (.content(group, request), nil)
+        case .clone(let order): (.clone(order), nil)
+        case .digest(let index): (.digest(group, index: index), nil)
+        case .verdict(let index, let digest): (.verdict(group, index: index, digest), nil)
+        }
+    }
+
     /// `appendBy` on the wall clock of `node`. That clock is assumed to show `civil` now, unless the node has reported its time.
     func expiry(at node: NodeID, now: Instant, civil: WallTime) -> WallTime {
         let (time, at) = if let peerClock, peerClock.node == node { (peerClock.time, peerClock.at) } else { (civil, now) }

@@ -26,9 +26,7 @@ extension NodeState {
         case .content(let peer, _, let group, let request):
             progress.background.answer = try maintenance.serveContent(request, of: group, for: peer, &node, &mover, &progress)
         case .relay(let relay):
-            _ = try node.step(Step(.fetch), &progress) { node, token in
-                node.call(relay.group, .bring(relay.chunks), fixed: relay.node, token: token)
-            }
+            _ = try node.callPeer(relay.node, relay.group, .bring(relay.chunks), at: Step(.fetch), &progress)
         case .survey(let group, _, let chunks): try surveyor.countCopies(chunks, of: group, &node, mover, &progress)
         case .readAhead(let group, let chunks): try mover.performReadahead(group, chunks, &node, &progress)
         }

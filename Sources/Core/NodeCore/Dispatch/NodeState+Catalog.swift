@@ -29,29 +29,16 @@ extension NodeState {
     /// because ids are never reused.
     private mutating func removeDeletedGroups(among ids: [GroupID], _ state: CatalogState) {
         for id in ids where id != .catalog && (node.groups.contains(id) || node.groups.tombstones.contains(id)) {
-            if let isStored = state.with(id, { $0.isStored }) {
-                if isStored { continue }
-            } else if id.rawValue >= state.nextGroup {
-                continue
-            }
-            removeDestroyedGroup(id)
+            if state.with(id, { !$0.isStored }) ?? (id.rawValue < state.nextGroup) { removeDestroyedGroup(id) }
         }
     }
 
     mutating func beginCatalogChange(_ request: RequestID, _ asked: CatalogCommand, deadline: Instant) {
-        if let failure = node.tooManyProposals(.catalog, asked.action.operation, "catalog") {
-            node.emit(.reply(request, .failed(failure)))
-            return
-        }
-        if let failure = node.refuseUnsupported(asked.action) {
-            node.emit(.reply(request, .failed(failure)))
-            return
-        }
-        if let halted = node.halt(of: .catalog) {
-            node.emit(
-                .reply(request, .failed(halted.failure(operation: asked.action.operation, object: "catalog", node: node.settings.id))))
-            return
-        }
+        let operation = asked.action.operation
+        let refusal =
+            node.tooManyProposals(.catalog, operation, "catalog") ?? node.refuseUnsupported(asked.action)
+            ?? node.halt(of: .catalog)?.failure(operation: operation, object: "catalog", node: node.settings.id)
+        if let refusal { return node.emit(.reply(request, .failed(refusal))) }
         var command = asked
         command.at = node.wallTime
         if case .trashFilesystem(let id, _) = asked.action {

@@ -71,9 +71,8 @@ extension NodeServices {
         var (holders, isWaiting) = (0, false)
         for voter in voters where voter != settings.id {
             do throws(Interrupt) {
-                _ = try step(Step(.call, Int(clamping: voter.rawValue), in: .holder), &progress) { node, token in
-                    node.call(group, .awaitApplied(index: index), fixed: voter, token: token)
-                }
+                _ = try callPeer(
+                    voter, group, .awaitApplied(index: index), at: Step(.call, Int(clamping: voter.rawValue), in: .holder), &progress)
                 holders += 1
             } catch {
                 if case .waiting = error { isWaiting = true }

@@ -17,11 +17,7 @@ extension FileLeader {
         let place = Step(.write, number)
         if !progress.hasBegun(place) {
             // A stage that outlived the leadership would count this write towards a commit of a later term.
-            guard node.groups.leads(session.group) else {
-                throw .failure(
-                    FileFailure(
-                        .unavailable, operation: "write", object: "group \(session.group)", cause: FileFailure.Wording.leadershipMoved))
-            }
+            try requireLeader(of: session.group, to: "write", node)
             let name = ServerStageKey(group: session.group, node: session.node, stage: key)
             guard let stage = stages.noteWrite(name, now: node.now, &node.identifiers) else {
                 throw .failure(
@@ -43,12 +39,8 @@ extension FileLeader {
         let place = Step(.store, number)
         if !progress.hasBegun(place) {
             let name = ServerStageKey(group: session.group, node: session.node, stage: key)
-            guard node.groups.leads(session.group) else {
-                // Stages are dropped with the leadership, possibly after this compound's own write.
-                throw .failure(
-                    FileFailure(
-                        .unavailable, operation: "commit", object: "group \(session.group)", cause: FileFailure.Wording.leadershipMoved))
-            }
+            // Stages are dropped with the leadership, possibly after this compound's own write.
+            try requireLeader(of: session.group, to: "commit", node)
             let taken = stages.take(name)
             guard let stage = taken, stage.writes == writes else {
                 if let taken { node.emit(.dropStage(taken.id)) }

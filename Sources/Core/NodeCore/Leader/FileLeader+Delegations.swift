@@ -29,7 +29,7 @@ extension FileLeader {
             progress.compound.noteClearOfDelegations()
             return
         }
-        try requireLeader(of: group, node)
+        try requireLeader(of: group, to: "recall", node)
         let limit = Step(.wait, in: .recall)
         guard !progress.hasEnded(limit) else { throw .failure(.delegated(inode)) }
         node.requests.startTimer(limit, until: node.now + Self.recallTimeout, &progress)
@@ -42,15 +42,16 @@ extension FileLeader {
     mutating func awaitDelegations(for body: FilesCommand.Body, of group: GroupID, _ node: inout NodeServices) throws(Interrupt) {
         let found = node.groups.with(group) { $0.machine.files?.delegated(inTheWayOf: body) } ?? nil
         guard let inode = found else { return }
-        try requireLeader(of: group, node)
+        try requireLeader(of: group, to: "recall", node)
         recall(inode, of: group, &node)
         throw .waiting
     }
 
     /// The failure makes the caller retry at the new leader.
-    private func requireLeader(of group: GroupID, _ node: NodeServices) throws(Interrupt) {
+    func requireLeader(of group: GroupID, to operation: String, _ node: NodeServices) throws(Interrupt) {
         guard !node.groups.leads(group) else { return }
-        throw .failure(FileFailure(.unavailable, operation: "recall", object: "group \(group)", cause: FileFailure.Wording.leadershipMoved))
+        throw .failure(
+            FileFailure(.unavailable, operation: operation, object: "group \(group)", cause: FileFailure.Wording.leadershipMoved))
     }
 
     /// Recalls a file's delegations for the running request.
@@ -96,7 +97,7 @@ extension FileLeader {
     mutating func serveRecalls(after: UInt64, _ session: ServedSession, _ node: inout NodeServices, _ progress: inout RequestProgress)
         throws(Interrupt) -> FileResult
     {
-        try requireLeader(of: session.group, node)
+        try requireLeader(of: session.group, to: "recall", node)
         let found = recalledDelegations(after: after, by: session.node, in: session.group, node)
         let limit = Step(.wait, in: .recallPoll)
         if found.wanted.isEmpty, !progress.hasEnded(limit) {

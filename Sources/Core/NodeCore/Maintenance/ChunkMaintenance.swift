@@ -97,9 +97,7 @@ struct ChunkMaintenance {
         case .checkSurplus(let check): try checkSurplus(check, &node, mover, &progress)
         case .listReferences(let scan):
             let request = ContentRequest.references(scan: scan.id, page: scan.page)
-            _ = try node.step(Step(.call), &progress) { node, token in
-                node.call(scan.group, .content(request), fixed: scan.replica, token: token)
-            }
+            _ = try node.callPeer(scan.replica, scan.group, .content(request), at: Step(.call), &progress)
         }
     }
 

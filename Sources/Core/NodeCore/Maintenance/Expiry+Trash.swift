@@ -32,7 +32,7 @@ extension Expiry {
 
     /// The capacity is 0 if it is unknown.
     private func diskSpace(_ node: NodeServices) -> (capacity: UInt64, free: UInt64) {
-        if let measured = lowDisk.measured { return measured }
+        if let measured = lowDisk.measured { return (measured.capacity, measured.free) }
         guard let facts = node.swim.member(node.settings.id)?.facts else { return (0, 0) }
         return (facts.capacityBytes, facts.freeBytes)
     }
@@ -42,7 +42,7 @@ extension Expiry {
     private func takesSpace(_ record: FilesystemRecord, _ node: NodeServices) -> Bool {
         guard Self.storesContent(of: record, node) else { return false }
         // Space may have been freed since a measurement from before the deletion.
-        if let measuredAt = lowDisk.measuredAt, let deletion = record.deletion, measuredAt < deletion.at { return false }
+        if let measuredAt = lowDisk.measured?.at, let deletion = record.deletion, measuredAt < deletion.at { return false }
         guard !lowDisk.hasHadFreeSpace else { return true }
         guard let joined = node.directory[node.settings.id]?.joined, let deletion = record.deletion else { return false }
         return joined <= deletion.at && !node.catalog.isUnsettled(record)
@@ -94,9 +94,6 @@ extension Expiry {
             guard case .deleting(let at, _) = record.state else { return false }
             return time.nanoseconds - at.nanoseconds >= node.settings.upkeep.purgeDelay.inNanoseconds
         }
-        for id in due.prefix(64) {
-            let command = CatalogCommand(at: node.wallTime, by: "node \(node.settings.id)", action: .purgeFilesystem(id))
-            node.propose(.catalog, command.xdrBytes, answering: .nobody)
-        }
+        for id in due.prefix(64) { propose(.purgeFilesystem(id), at: node.wallTime, &node) }
     }
 }

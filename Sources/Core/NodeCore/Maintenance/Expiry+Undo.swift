@@ -10,10 +10,11 @@ extension Expiry {
     /// A node that has never had free space counts for an older volume only this many seconds after it joined.
     private static var probationSeconds: Int64 { 86_400 }
 
-    mutating func noteDisk(capacity: UInt64, free: UInt64, at time: WallTime) {
-        (lowDisk.measured, lowDisk.measuredAt) = ((capacity, free), time)
+    mutating func noteDisk(capacity: UInt64, free: UInt64, at time: WallTime) { lowDisk.measured = (capacity, free, time) }
+
+    mutating func endCollection(now: Instant) {
+        if case .collecting = lowDisk.phase { lowDisk.phase = .exhausted(until: LowDisk.deadline(from: now)) }
     }
-    mutating func endCollection(now: Instant) { lowDisk.endCollection(now: now) }
 
     /// Runs every second. Returns true if the disk is low although no undo history is left to free.
     mutating func freeUndoHistory(isLow: Bool, _ node: inout NodeServices) -> Bool {
@@ -22,7 +23,7 @@ extension Expiry {
         switch lowDisk.phase {
         case .idle: if isLow { beginDrops(node) }
         case .dropping(let until): if !isLow || until <= now { lowDisk.queue = [] }
-        case .collecting(let until): if until <= now { lowDisk.endCollection(now: now) }
+        case .collecting(let until): if until <= now { endCollection(now: now) }
         case .exhausted(let until):
             if !isLow {
                 lowDisk.phase = .idle

@@ -17,10 +17,11 @@ struct Expiry {
         var running: [(key: AppID, seconds: UInt32)] = []
         for (id, app) in node.catalog.apps where app.isRunning { running.append((key: id, seconds: app.leaseSeconds)) }
         let expired = node.groups.update(.catalog) { $0.appLeases.advance(by: 1, leases: running) }
-        for id in expired ?? [] {
-            let command = CatalogCommand(at: node.wallTime, by: "node \(node.settings.id)", action: .stopApp(.id(id), .expired))
-            node.propose(.catalog, command.xdrBytes, answering: .nobody)
-        }
+        for id in expired ?? [] { propose(.stopApp(.id(id), .expired), at: node.wallTime, &node) }
+    }
+
+    static func propose(_ action: CatalogAction, at time: WallTime, _ node: inout NodeServices) {
+        node.propose(.catalog, CatalogCommand(at: time, by: "node \(node.settings.id)", action: action).xdrBytes, answering: .nobody)
     }
 
     /// Forgets tokens whose retention has ended. The command `expire` also stops every app whose wall-clock lease ends by the command's
@@ -30,9 +31,7 @@ struct Expiry {
         var time = node.wallTime.nanoseconds
         for (_, app) in node.catalog.apps where app.isRunning { time = min(time, app.leaseExpiry.nanoseconds - 1) }
         let cutoff = WallTime(nanoseconds: time)
-        guard node.catalog.hasTokensToForget(at: cutoff) else { return }
-        let command = CatalogCommand(at: cutoff, by: "node \(node.settings.id)", action: .expire)
-        node.propose(.catalog, command.xdrBytes, answering: .nobody)
+        if node.catalog.hasTokensToForget(at: cutoff) { propose(.expire, at: cutoff, &node) }
     }
 
     /// Expires the parts of commits that will never be published. Their age is counted in ticks that the group's leader proposes.

@@ -17,8 +17,7 @@ struct LowDisk {
 
     var phase: Phase = .idle
     /// The last measurement. Gossip applies it later, and ignores small changes.
-    var measured: (capacity: UInt64, free: UInt64)?
-    var measuredAt: WallTime?
+    var measured: (capacity: UInt64, free: UInt64, at: WallTime)?
     /// The disk has not been low at some time since the node started.
     var hasHadFreeSpace: Bool = false
     /// The volumes that this round has yet to ask.
@@ -32,8 +31,4 @@ struct LowDisk {
     var isInTimeline: Bool = false
 
     static func deadline(from now: Instant) -> Instant { now + .seconds(phaseSeconds) }
-
-    mutating func endCollection(now: Instant) {
-        if case .collecting = phase { phase = .exhausted(until: Self.deadline(from: now)) }
-    }
 }

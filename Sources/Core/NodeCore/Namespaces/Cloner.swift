@@ -182,10 +182,8 @@ enum Cloner {
             guard !progress.hasBegun(place) else { continue }
             let wanted = batch.indices.map { work.chunks[$0] }
             do throws(Interrupt) {
-                _ = try node.step(place, &progress) { node, token in
-                    node.call(
-                        source.group, isChecking ? .content(.chunks(.verify, wanted)) : .bring(wanted), fixed: batch.node, token: token)
-                }
+                _ = try node.callPeer(
+                    batch.node, source.group, isChecking ? .content(.chunks(.verify, wanted)) : .bring(wanted), at: place, &progress)
             } catch { if case .failure = error { continue } }
         }
         if underWay > 0, !(work.copies.allSatisfy { rule.isSatisfied(copiesIn: $0) }) { throw .waiting }

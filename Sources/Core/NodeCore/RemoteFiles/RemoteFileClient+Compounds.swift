@@ -120,4 +120,14 @@ extension RemoteFileClient {
         guard answer.results.count == requests.count else { throw .refusal(.ioError, operation, "the server's reply is truncated") }
         return answer
     }
+
+    /// A compound of one request that returns attributes.
+    mutating func requestAttributes(
+        _ place: Step, _ request: FileRequest, _ session: SessionContext, _ operation: FileOperation, change: Bool = false,
+        _ node: inout NodeServices, _ progress: inout RequestProgress
+    ) throws(Interrupt) -> FileAttributes {
+        let answer = try compoundOrFail(place, [request], session, operation, change: change, &node, &progress)
+        guard case .attributes(let attributes) = answer.results[0] else { throw .unexpected(operation) }
+        return attributes
+    }
 }

@@ -26,10 +26,7 @@ extension RemoteFileClient {
             if progress.cost.wideAreaRoundTrips > 1 { progress.cost.wideAreaRoundTrips -= 1 }
             if case .attributes(let attributes)? = made.first {
                 guard let parent = progress.remote.queriedAttributes.first ?? looked.first?.attributes else { throw .unexpected(operation) }
-                updateCaches(session.id, node) { caches, now in
-                    caches.forget(directory)
-                    caches.learn(name, in: directory, attributes, now: now)
-                }
+                noteCreated(name, in: directory, attributes, session.id, node)
                 return .found(found(attributes, in: parent, writes: true, isNew: true, session, &node))
             }
         }
@@ -119,9 +116,8 @@ extension RemoteFileClient {
                     if let known = trail.popLast() {
                         current = known
                     } else if current != .root {
-                        let answer = try compoundOrFail(
-                            place, [.lookup(directory: current, name: name)], session, operation, &node, &progress)
-                        guard case .attributes(let parent) = answer.results[0] else { throw .unexpected(operation) }
+                        let parent = try requestAttributes(
+                            place, .lookup(directory: current, name: name), session, operation, &node, &progress)
                         current = parent.inode
                     }
                 }
@@ -144,8 +140,7 @@ extension RemoteFileClient {
         if !progress.hasBegun(place), let cached = clients[session.id]?.caches.entry(name, in: directory, now: node.now) {
             return (cached.inode, cached.type, clients[session.id]?.caches.attributes(of: cached.inode, now: node.now))
         }
-        let answer = try compoundOrFail(place, [.lookup(directory: directory, name: name)], session, operation, &node, &progress)
-        guard case .attributes(let found) = answer.results[0] else { throw .unexpected(operation) }
+        let found = try requestAttributes(place, .lookup(directory: directory, name: name), session, operation, &node, &progress)
         confirmReads(session.id, found, &node)
         updateCaches(session.id, node) { $0.learn(name, in: directory, found, now: $1) }
         return (found.inode, found.type, found)

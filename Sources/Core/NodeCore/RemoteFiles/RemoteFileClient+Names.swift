@@ -30,10 +30,7 @@ extension RemoteFileClient {
                 Step(.call), [.makeDirectory(directory: place.directory, name: place.name, mode: mode)], session, operation, change: true,
                 &node, &progress)
             if case .attributes(let attributes) = answer.results[0] {
-                updateCaches(session.id, node) { caches, now in
-                    caches.forget(place.directory)
-                    caches.learn(place.name, in: place.directory, attributes, now: now)
-                }
+                noteCreated(place.name, in: place.directory, attributes, session.id, node)
             }
             return .done
         case .remove(let path, let recursive):
@@ -75,26 +72,18 @@ extension RemoteFileClient {
             return .done
         case .makeNode(let path, let mode, let type, let device):
             let place = try target(path, session, operation, &node, &progress)
-            let answer = try compoundOrFail(
-                Step(.call), [.makeNode(directory: place.directory, name: place.name, mode: mode, type: type, device: device)], session,
+            let attributes = try requestAttributes(
+                Step(.call), .makeNode(directory: place.directory, name: place.name, mode: mode, type: type, device: device), session,
                 operation, change: true, &node, &progress)
-            guard case .attributes(let attributes) = answer.results[0] else { throw .unexpected(operation) }
-            updateCaches(session.id, node) { caches, now in
-                caches.forget(place.directory)
-                caches.learn(place.name, in: place.directory, attributes, now: now)
-            }
+            noteCreated(place.name, in: place.directory, attributes, session.id, node)
             return .attributes(attributes)
         case .make(let path, let object):
             // The front end has done the lookup, and the leader checks the name when it creates it.
             let place = try target(path, session, operation, &node, &progress)
-            let answer = try compoundOrFail(
-                Step(.call), [.make(directory: place.directory, name: place.name, object)], session, operation, change: true, &node,
-                &progress)
-            guard case .attributes(let attributes) = answer.results[0] else { throw .unexpected(operation) }
-            updateCaches(session.id, node) { caches, now in
-                caches.forget(place.directory)
-                caches.learn(place.name, in: place.directory, attributes, now: now)
-            }
+            let attributes = try requestAttributes(
+                Step(.call), .make(directory: place.directory, name: place.name, object), session, operation, change: true, &node, &progress
+            )
+            noteCreated(place.name, in: place.directory, attributes, session.id, node)
             guard object.form == .file else { return .attributes(attributes) }
             return opened(path, .write, attributes, session, &node)
         case .link(let existing, let new):
@@ -138,9 +127,8 @@ extension RemoteFileClient {
         case .setAttributes(let path, let changes):
             let inode = try resolve(path, followLast: changes.followsLinks, session, operation, &node, &progress).inode
             if changes.size != nil || changes.modified != nil { try beginChange(of: inode, at: Step(.call), session, &node, &progress) }
-            let answer = try compoundOrFail(
-                Step(.call), [.setAttributes(inode, changes)], session, operation, change: true, &node, &progress)
-            guard case .attributes(let attributes) = answer.results[0] else { throw .unexpected(operation) }
+            let attributes = try requestAttributes(
+                Step(.call), .setAttributes(inode, changes), session, operation, change: true, &node, &progress)
             if changes.size != nil { noteSize(of: inode, session.id) { _ in attributes.size } }
             confirmReads(session.id, attributes, &node)
             updateCaches(session.id, node) { $0.learn(attributes, now: $1) }
@@ -218,9 +206,8 @@ extension RemoteFileClient {
         _ progress: inout RequestProgress
     ) throws(Interrupt) -> InodeID? {
         guard !session.options.asksOnce else { return nil }
-        let answer = try compoundOrFail(
-            Step(.lookup, in: .existingName), [.lookup(directory: place.directory, name: place.name)], session, operation, &node, &progress)
-        guard case .attributes(let found) = answer.results[0] else { throw .unexpected(operation) }
+        let found = try requestAttributes(
+            Step(.lookup, in: .existingName), .lookup(directory: place.directory, name: place.name), session, operation, &node, &progress)
         return found.inode
     }
 
@@ -242,8 +229,7 @@ extension RemoteFileClient {
         let inode = try resolve(path, followLast: true, session, operation, &node, &progress).inode
         if extend { try beginChange(of: inode, at: Step(.call), session, &node, &progress) }
         let request = FileRequest.allocate(inode, offset: offset, length: length, extend: extend)
-        let answer = try compoundOrFail(Step(.call), [request], session, operation, change: true, &node, &progress)
-        guard case .attributes(let attributes) = answer.results[0] else { throw .unexpected(operation) }
+        let attributes = try requestAttributes(Step(.call), request, session, operation, change: true, &node, &progress)
         if extend { noteSize(of: inode, session.id) { max($0, attributes.size) } }
         confirmReads(session.id, attributes, &node)
         updateCaches(session.id, node) { $0.learn(attributes, now: $1) }

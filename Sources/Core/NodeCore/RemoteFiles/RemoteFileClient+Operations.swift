@@ -10,6 +10,13 @@ extension RemoteFileClient {
         _ = clients.update(id) { body(&$0.caches, time) }
     }
 
+    mutating func noteCreated(_ name: [UInt8], in directory: InodeID, _ attributes: FileAttributes, _ id: SessionID, _ node: NodeServices) {
+        updateCaches(id, node) { caches, now in
+            caches.forget(directory)
+            caches.learn(name, in: directory, attributes, now: now)
+        }
+    }
+
     mutating func updateHandle(_ session: SessionID, _ handle: HandleID, _ body: (inout NFSHandle) -> Void) {
         _ = clients.update(session) { $0.handles.update(handle, body) }
     }
@@ -110,8 +117,7 @@ extension RemoteFileClient {
         if !progress.hasBegun(Step(.call)), let cached = clients[session.id]?.caches.attributes(of: found.inode, now: node.now) {
             return .attributes(cached)
         }
-        let answer = try compoundOrFail(Step(.call), [.getAttributes(found.inode)], session, operation, &node, &progress)
-        guard case .attributes(let attributes) = answer.results[0] else { throw .unexpected(operation) }
+        let attributes = try requestAttributes(Step(.call), .getAttributes(found.inode), session, operation, &node, &progress)
         confirmReads(session.id, attributes, &node)
         updateCaches(session.id, node) { $0.learn(attributes, now: $1) }
         return .attributes(attributes)
@@ -182,8 +188,7 @@ extension RemoteFileClient {
         _ progress: inout RequestProgress
     ) throws(Interrupt) -> FileValue {
         guard mode == .read || mode == .write else { throw .refusal(.exists, operation, "it exists") }
-        let answer = try compoundOrFail(Step(.call), [.open(path.base, write: mode == .write)], session, operation, &node, &progress)
-        guard case .attributes(let attributes) = answer.results[0] else { throw .unexpected(operation) }
+        let attributes = try requestAttributes(Step(.call), .open(path.base, write: mode == .write), session, operation, &node, &progress)
         guard attributes.type != .directory else { throw .refusal(.isDirectory, operation, "it is a directory") }
         updateCaches(session.id, node) { $0.learn(attributes, now: $1) }
         return opened(path, mode, attributes, session, &node)

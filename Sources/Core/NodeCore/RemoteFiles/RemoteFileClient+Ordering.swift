@@ -111,12 +111,8 @@ extension RemoteFileClient {
         }
         let isDeferred = progress.remote.defersTruncation
         let create = FileRequest.create(directory: parent, name: name, mode: mode, exclusive: exclusive, truncate: truncate && !isDeferred)
-        let answer = try compoundOrFail(Step(.call), [create], session, operation, change: true, &node, &progress)
-        guard case .attributes(let attributes) = answer.results[0] else { throw .unexpected(operation) }
-        updateCaches(session.id, node) { caches, now in
-            caches.forget(parent)
-            caches.learn(name, in: parent, attributes, now: now)
-        }
+        let attributes = try requestAttributes(Step(.call), create, session, operation, change: true, &node, &progress)
+        noteCreated(name, in: parent, attributes, session.id, node)
         var target = attributes.inode
         if attributes.type == .symlink {
             // O_CREAT follows a final symbolic link, whose target must exist.

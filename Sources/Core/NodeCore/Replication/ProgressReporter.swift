@@ -66,12 +66,10 @@ enum ProgressReporter {
         var wanted = node.supports(.spreadContent) ? node.targets(of: group) : nil
         while !left.isEmpty {
             // A version that is no longer kept, as in a log that is replayed, needs nothing.
-            guard
-                node.groups.with(
-                    group, { $0.lag.awaited.contains(version) && $0.machine.files?.namespace.history.contains(version) == true })
-                    == true,
-                node.withRecord(of: group, { _ in true }) == true
-            else { return }
+            let isKept = node.groups.with(group) {
+                $0.lag.awaited.contains(version) && $0.machine.files?.namespace.history.contains(version) == true
+            }
+            guard isKept == true, node.withRecord(of: group, { _ in true }) == true else { return }
             var missing: [ChunkReference] = []
             let asksOthers = wanted?.hasContentOnlyNodes == true
             if asksOthers, let wanted {

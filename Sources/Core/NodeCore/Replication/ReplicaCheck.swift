@@ -43,9 +43,8 @@ struct ReplicaCheck {
         var isWaiting = false
         func call(_ body: OutgoingCall.Body, _ peer: NodeID, attempt: Int) -> StepValue? {
             do throws(Interrupt) {
-                return try node.step(Step(.call, Int(clamping: peer.rawValue), in: .holder, attempt: attempt), &progress) { node, token in
-                    node.call(group, body, fixed: peer, token: token)
-                }
+                return try node.callPeer(
+                    peer, group, body, at: Step(.call, Int(clamping: peer.rawValue), in: .holder, attempt: attempt), &progress)
             } catch {
                 if case .waiting = error { isWaiting = true }
                 return nil

@@ -58,27 +58,17 @@ extension NodeServices {
         call.destination = destination
         call.sentAt = now
         call.due = now + answerTimeout(destination, call)
+        let (body, attachment) = call.request
         if destination == settings.id {
             calls.recordAttempt(id, call)
-            serveLocally(id, call)
-            return
+            let deadline = call.isChange ? call.appendBy : nil
+            return serve(id, body, from: destination, attachment: attachment, isTimed: call.isTimed, deadline: deadline)
         }
-        let body: Call
-        var attachment: Payload?
-        var isTimed = call.isTimed
-        switch call.body {
-        case .propose(let envelope): body = .propose(call.group, envelope: envelope)
-        case .awaitApplied(let index): (body, isTimed) = (.awaitApplied(call.group, index: index), false)
-        case .bring(let chunks): (body, isTimed) = (.bring(call.group, chunks), false)
-        case .content(let request): (body, isTimed) = (.content(call.group, request), false)
-        case .digest(let index): (body, isTimed) = (.digest(call.group, index: index), false)
-        case .verdict(let index, let digest): (body, isTimed) = (.verdict(call.group, index: index, digest), false)
-        case .clone(let order): (body, isTimed) = (.clone(order), false)
-        case .compound(let compound, let stamp, let payload):
-            body = .compound(compound, stamp)
-            attachment = payload
-        }
-        isTimed = isTimed && supportsTiming(destination)
+        let isTimed: Bool =
+            switch body {
+            case .propose, .compound: call.isTimed && supportsTiming(destination)
+            default: false
+            }
         var message: Message = isTimed ? .tellingCall(id, body) : .call(id, body)
         if call.isChange, speaks(Message.expiryVersion, with: destination) {
             message = .expiringCall(id, body, expiry: call.expiry(at: destination, now: now, civil: wallTime), isTimed: isTimed)

@@ -56,15 +56,14 @@ extension NodeServices {
         return swim.members.filter { $0.status.isPresent && $0.id != settings.id }.map(\.id)
     }
 
+    private var foundersTable: Catalog.RegionTable {
+        Catalog.RegionTable(
+            nodes: cluster.founders.enumerated().map { .init(id: NodeID(UInt64($0.offset) + 1), region: $0.element.region) })
+    }
+
     /// The nodes and their liveness. A peer with a stalled disk counts as down.
     private func nodeTable() -> Catalog.RegionTable {
-        var table =
-            knowsCluster
-            ? catalog.regionTable
-            : Catalog.RegionTable(
-                nodes: cluster.founders.enumerated().map {
-                    Catalog.RegionTable.Node(id: NodeID(UInt64($0.offset) + 1), region: $0.element.region)
-                })
+        var table = knowsCluster ? catalog.regionTable : foundersTable
         for member in swim.absentMembers { table.setAlive(member, false) }
         for member in disks.stalled where member != settings.id { table.setAlive(member, false) }
         return table
@@ -89,11 +88,7 @@ extension NodeServices {
 
     /// The catalog's first plan. It depends only on the founders, so every node computes the same one.
     func catalogPlan() -> ReplicaPlan {
-        let table = Catalog.RegionTable(
-            nodes: cluster.founders.enumerated().map {
-                Catalog.RegionTable.Node(id: NodeID(UInt64($0.offset) + 1), region: $0.element.region)
-            })
-        let planner = ReplicaPlanner(group: .catalog, purpose: .catalog, policy: .volume, table: table)
+        let planner = ReplicaPlanner(group: .catalog, purpose: .catalog, policy: .volume, table: foundersTable)
         guard let plan = try? planner.plan(home: cluster.founders.first?.region) else {
             preconditionFailure("no replicas of the catalog can be planned with \(cluster.founders.count) founders")
         }

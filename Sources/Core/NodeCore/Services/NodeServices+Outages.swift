@@ -43,11 +43,7 @@ extension NodeServices {
         return outage(configured.isEmpty ? .waiting : .election, [])
     }
 
-    func nodeName(_ node: NodeID) -> String {
-        if let record = directory[node] { return record.name }
-        let position = Int(clamping: node.rawValue) - 1
-        return cluster.founders.indices.contains(position) ? cluster.founders[position].name : node.description
-    }
+    func nodeName(_ node: NodeID) -> String { directory[node]?.name ?? founder(node)?.name ?? node.description }
 
     /// For example `volume 'data'`. It uses the id if no name is known.
     func label(_ filesystem: FilesystemID) -> String {

@@ -104,21 +104,15 @@ extension NodeServices {
 
     mutating func dropped(_ group: GroupID, _ proposal: ProposalID, _ reason: ProposalRefusal, leader: NodeID?) {
         guard let who = groups.update(group, { $0.proposals.takeDropped(proposal) }) ?? nil else { return }
-        guard reason != .tooLarge else {
-            let failure = FileFailure(
-                .tooLarge, operation: "change", object: "group \(group)", cause: "the change exceeds the log entry size limit (8 MiB)",
-                hint: "commit in smaller parts")
-            answerProposer(who, .failed(failure))
-            return
-        }
-        answerProposer(who, .notLeader(leader))
+        guard reason == .tooLarge else { return answerProposer(who, .notLeader(leader)) }
+        let failure = FileFailure(
+            .tooLarge, operation: "change", object: "group \(group)", cause: "the change exceeds the log entry size limit (8 MiB)",
+            hint: "commit in smaller parts")
+        answerProposer(who, .failed(failure))
     }
 
     mutating func answerProposer(_ who: ProposalTable.Proposer, _ reply: Answer, timing: [TimePart]? = nil) {
-        switch who {
-        case .call(let node, let call, _): answer(call, to: node, reply, timing: timing)
-        case .nobody: break
-        }
+        if case .call(let node, let call, _) = who { answer(call, to: node, reply, timing: timing) }
     }
 
     /// Decodes a proposal at the leader before it is appended, so that a malformed one cannot halt every replica. Returns the answer

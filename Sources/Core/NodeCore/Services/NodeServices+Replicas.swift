@@ -19,8 +19,7 @@ extension NodeServices {
         case .operation(_, let session, _, _): needed = sessions.with(session) { $0.group }
         case .catalog, .compound, .background, .clone: return nil
         }
-        var found = halt(of: .catalog)
-        if found == nil, let needed { found = halt(of: needed) }
+        let found = halt(of: .catalog) ?? needed.flatMap { halt(of: $0) }
         return found?.failure(operation: kind.name, object: kind.object, node: settings.id)
     }
 
@@ -51,12 +50,6 @@ extension NodeServices {
                 attempt += 1
             }
         }
-    }
-
-    private mutating func readFailed(_ group: GroupID, _ token: ReadToken) {
-        let failure = FileFailure(
-            .unavailable, operation: "read", object: "group \(group)", cause: "no leader has confirmed its leadership", hint: "try again")
-        finishRead(group, WaitToken(token.rawValue), .failed(failure))
     }
 
     /// The read may belong to the running request, which is not in the table.
@@ -92,7 +85,10 @@ extension NodeServices {
         case .proposalAppended(let id, let proposal, let index, let term): groups.noteAppended(proposal, to: id, index: index, term: term)
         case .proposalDropped(let id, let proposal, let reason, let leader): dropped(id, proposal, reason, leader: leader)
         case .readReady(let id, let token, let index): finishRead(id, WaitToken(token.rawValue), .index(index))
-        case .readFailed(let id, let token, _): readFailed(id, token)
+        case .readFailed(let id, let token, _):
+            let failure = FileFailure(
+                .unavailable, operation: "read", object: "group \(id)", cause: "no leader has confirmed its leadership", hint: "try again")
+            finishRead(id, WaitToken(token.rawValue), .failed(failure))
         case .sendSnapshot(let id, let to, let metadata): emit(.sendSnapshot(id, to: to, metadata))
         case .membershipChanged(let id, let configuration): _ = groups.update(id) { $0.configuration = configuration }
         }

@@ -86,6 +86,13 @@ extension NodeServices {
         throw .waiting
     }
 
+    /// A step that calls `peer`, and ends with its answer.
+    mutating func callPeer(_ peer: NodeID, _ group: GroupID, _ body: OutgoingCall.Body, at place: Step, _ progress: inout RequestProgress)
+        throws(Interrupt) -> StepValue
+    {
+        try step(place, &progress) { node, token in node.call(group, body, fixed: peer, token: token) }
+    }
+
     /// A step that waits for `duration`.
     mutating func backOff(_ step: Step, for duration: Duration, _ progress: inout RequestProgress) throws(Interrupt) {
         requests.startTimer(step, until: now + duration, &progress)

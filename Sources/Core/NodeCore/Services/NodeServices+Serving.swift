@@ -5,24 +5,6 @@ import Primitives
 
 // Incoming calls: serving them, and sending their answers.
 extension NodeServices {
-    mutating func serveLocally(_ id: CallID, _ call: OutgoingCall) {
-        let deadline = call.isChange ? call.appendBy : nil
-        switch call.body {
-        case .propose(let envelope):
-            serve(
-                id, .propose(call.group, envelope: envelope), from: settings.id, attachment: nil, isTimed: call.isTimed, deadline: deadline)
-        case .awaitApplied(let index):
-            serve(id, .awaitApplied(call.group, index: index), from: settings.id, attachment: nil)
-        case .digest(let index): serve(id, .digest(call.group, index: index), from: settings.id, attachment: nil)
-        case .verdict: preconditionFailure("a leader judges its own replica without a call")
-        case .clone(let order): serve(id, .clone(order), from: settings.id, attachment: nil)
-        case .compound(let compound, let stamp, let payload):
-            serve(id, .compound(compound, stamp), from: settings.id, attachment: payload, isTimed: call.isTimed, deadline: deadline)
-        case .content(let request): serve(id, .content(call.group, request), from: settings.id, attachment: nil)
-        case .bring(let chunks): serve(id, .bring(call.group, chunks), from: settings.id, attachment: nil)
-        }
-    }
-
     /// `isTimed`: the answer must carry a breakdown of its time. A change is not proposed from `deadline` on.
     mutating func serve(_ id: CallID, _ call: Call, from: NodeID, attachment: Payload?, isTimed: Bool = false, deadline: Instant? = nil) {
         switch call {
@@ -38,20 +20,10 @@ extension NodeServices {
                 return
             }
             counters.compoundsServed += 1
-            guard let group = self.group(of: compound.filesystem) else {
-                if let attachment, from != settings.id { emit(.dropBuffer(attachment.buffer)) }
-                answer(id, to: from, .notLeader(nil))
-                return
-            }
-            guard groups.leads(group) else {
-                if let attachment, from != settings.id { emit(.dropBuffer(attachment.buffer)) }
-                answer(id, to: from, .notLeader(groups.leader(of: group)))
-                return
-            }
             let deadline = min(deadline ?? .distantFuture, now + .seconds(60))
-            guard now < deadline else {
+            if let refusal = redirection(for: compound.filesystem) ?? (now < deadline ? nil : .expired(wallTime)) {
                 if let attachment, from != settings.id { emit(.dropBuffer(attachment.buffer)) }
-                return answer(id, to: from, .expired(wallTime))
+                return answer(id, to: from, refusal)
             }
             incoming.begin(key)
             // Its proposals are calls with this deadline.
@@ -60,24 +32,16 @@ extension NodeServices {
             }
         case .awaitApplied(let group, let index):
             guard groups.contains(group) else {
-                answer(
-                    id, to: from,
-                    .failed(FileFailure(.notFound, operation: "wait", object: "group \(group)", cause: "this node has no replica")))
-                return
+                let failure = FileFailure(.notFound, operation: "wait", object: "group \(group)", cause: "this node has no replica")
+                return answer(id, to: from, .failed(failure))
             }
             if hasDurablyApplied(group, index) {
                 answer(id, to: from, .done)
             } else {
                 incoming.add(RemoteWait(group: group, index: index, node: from, call: id, deadline: now + .seconds(120)))
             }
-        case .bring(let group, let chunks):
-            if let refusal = startTask(.brought(from: from, id, group, chunks), within: .seconds(50)) {
-                answer(id, to: from, .failed(refusal))
-            }
-        case .content(let group, let request):
-            if let refusal = startTask(.content(from: from, id, group, request), within: .seconds(50)) {
-                answer(id, to: from, .failed(refusal))
-            }
+        case .bring(let group, let chunks): serve(id, from: from, as: .brought(from: from, id, group, chunks))
+        case .content(let group, let request): serve(id, from: from, as: .content(from: from, id, group, request))
         case .digest(let group, let index):
             serveDigest(RemoteWait(group: group, index: index, node: from, call: id, deadline: now + ReplicaCheck.timeout))
         case .renew, .progress, .verdict: preconditionFailure("NodeState dispatches these calls")
@@ -86,11 +50,7 @@ extension NodeServices {
             if let deadline, deadline <= now { return answer(id, to: from, .expired(clock.localTime(at: now))) }
             answer(id, to: from, .notLeader(groups.with(group) { $0.isLeader ? settings.id : $0.leader } ?? nil))
         case .clone(let order):
-            guard let group = self.group(of: order.source), groups.leads(group) else {
-                let leader = self.group(of: order.source).flatMap { groups.with($0) { $0.leader } ?? nil }
-                answer(id, to: from, .notLeader(leader))
-                return
-            }
+            if let refusal = redirection(for: order.source) { return answer(id, to: from, refusal) }
             let key = ServedCall(node: from, call: id)
             guard incoming.state(of: key) == nil else { return }
             incoming.begin(key)
@@ -98,6 +58,16 @@ extension NodeServices {
                 finishClone(key, refusal)
             }
         }
+    }
+
+    private mutating func serve(_ id: CallID, from: NodeID, as task: BackgroundWork) {
+        if let refusal = startTask(task, within: .seconds(50)) { answer(id, to: from, .failed(refusal)) }
+    }
+
+    /// The answer to a call that only the leader of `filesystem` serves; nil at the leader.
+    private func redirection(for filesystem: FilesystemID) -> Answer? {
+        guard let group = self.group(of: filesystem) else { return .notLeader(nil) }
+        return groups.leads(group) ? nil : .notLeader(groups.leader(of: group))
     }
 
     /// `timing` is the breakdown of the time, for a caller that has requested one.

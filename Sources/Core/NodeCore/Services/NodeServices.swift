@@ -83,11 +83,11 @@ struct NodeServices {
     var wallTime: WallTime { clock.wallTime(at: now) }
 
     /// The region of a node, from the catalog or, before there is one, from the founders.
-    func region(of node: NodeID) -> RegionID? {
-        if node == settings.id { return settings.region }
-        if let record = directory[node] { return record.region }
+    func region(of node: NodeID) -> RegionID? { node == settings.id ? settings.region : directory[node]?.region ?? founder(node)?.region }
+
+    func founder(_ node: NodeID) -> NodeIntroduction? {
         let position = Int(clamping: node.rawValue) - 1
-        return cluster.founders.indices.contains(position) ? cluster.founders[position].region : nil
+        return cluster.founders.indices.contains(position) ? cluster.founders[position] : nil
     }
 
     func isWideArea(_ node: NodeID) -> Bool { region(of: node).map { $0 != settings.region } ?? true }

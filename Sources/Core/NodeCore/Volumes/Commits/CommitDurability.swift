@@ -117,9 +117,7 @@ enum CommitDurability {
             do throws(Interrupt) {
                 // All regions are queried concurrently.
                 let place = progress.commit.beginConfirmation(by: region)
-                _ = try node.step(place, &progress) { node, token in
-                    node.call(session.group, .awaitApplied(index: index), fixed: replica, token: token)
-                }
+                _ = try node.callPeer(replica, session.group, .awaitApplied(index: index), at: place, &progress)
                 applied.append(region)
             } catch {
                 if case .waiting = error { isWaiting = true } else if wait != .majority { throw error }
