@@ -8,6 +8,7 @@ import Testing
     private static let parts: [(type: String, name: String, callers: [String])] = [
         ("Admission", "admission", []), ("FileLeader", "fileLeader", []), ("RemoteFileClient", "remoteFiles", []),
         ("ChunkMaintenance", "maintenance", []), ("Rebalancer", "rebalancer", []), ("ReplicaChecker", "checker", []),
+        ("Expiry", "expiry", []),
         ("Surveyor", "surveyor", ["Rebalancer", "ProgressReporter"]), ("VolumeSessions", "volumes", volumeWorkers),
         (
             "ContentMover", "mover",
@@ -57,6 +58,27 @@ import Testing
         return found.sorted()
     }
 
+    /// The stored properties that other types can set, in `type` and in the node's types that it exposes.
+    private static func settableState(of type: String, _ types: [String: [String]]) -> [String] {
+        types[type, default: []].flatMap { line -> [String] in
+            guard let member = line.prefixMatch(of: /[ ]{4}(?:package )?var (\w+)(?::| =) (\w*)[^={]*([={]|$)/), member.3 != "{" else {
+                return []
+            }
+            let inner = String(member.2)
+            return types[inner] == nil || inner == "Counters" ? ["\(type).\(member.1)"] : settableState(of: inner, types)
+        }
+    }
+
+    /// The lines that replace a property of `NodeServices`, or do more than append to its effects and add to its counters.
+    private static func rawChanges(_ types: [String: [String]]) -> [String] {
+        types.filter { $0.key != "NodeServices" }.flatMap { type, lines in
+            lines.filter { line in
+                line.contains(/node\.(?:\w+|counters\.\w+) -?=\s/)
+                    || type != "NodeState" && line.replacing("into: &node.effects", with: "").contains("node.effects")
+            }.map { "\(type): \($0.trimmingCharacters(in: .whitespaces))" }
+        }.sorted()
+    }
+
     private let node: [String: [String]]
 
     init() throws { node = Self.types(in: try ImportTests.sources("NodeCore").flatMap(ImportTests.lines)) }
@@ -67,6 +89,25 @@ import Testing
     }
 
     @Test func partsKeepToThemselves() { #expect(Self.violations(node) == []) }
+
+    @Test func servicesChangeOnlyThroughNamedOperations() {
+        #expect(Self.settableState(of: "NodeServices", node) == ["NodeServices.effects", "NodeServices.counters"])
+        #expect(Self.rawChanges(node) == [])
+    }
+
+    @Test func openStateOfServicesIsFound() {
+        let types: [String: [String]] = [
+            "NodeServices": ["    var groups: Replicas", "    var stalled: [NodeID] = []", "    private(set) var now: Instant"],
+            "Replicas": ["    var raft: MultiRaft", "    private var table = Table()", "    var count: Int { 1 }"],
+            "Cloner": ["node.groups = other", "node.counters.events = 0", "node.counters.events += 1", "node.effects.removeAll()"],
+            "FileLeader": ["stages.drop(key, into: &node.effects)"],
+        ]
+        #expect(Self.settableState(of: "NodeServices", types) == ["Replicas.raft", "NodeServices.stalled"])
+        #expect(
+            Self.rawChanges(types) == [
+                "Cloner: node.counters.events = 0", "Cloner: node.effects.removeAll()", "Cloner: node.groups = other",
+            ])
+    }
 
     @Test func everyPartIsListedAndChecksItsInvariants() {
         let state = node["NodeState", default: []]
