@@ -23,9 +23,7 @@ extension FileSession {
 
     package func open(_ path: FilePath, _ mode: OpenMode) async throws(FileFailure) -> OpenedFile {
         let outcome = try await perform(.open(path: path, mode: mode))
-        guard case .opened(let handle, let attributes) = outcome.value else {
-            throw FileFailure(.ioError, operation: "open", object: path.description, cause: "unexpected response from the node")
-        }
+        guard case .opened(let handle, let attributes) = outcome.value else { throw .unexpectedReply(to: .open(path: path, mode: mode)) }
         return (handle, attributes, outcome.cost)
     }
 

@@ -84,6 +84,4 @@ public struct AtollError: Error, Hashable, Sendable, CustomStringConvertible {
 extension FileFailure {
     /// A failure that arises in the library itself. `AtollError` adds the operation and its object.
     init(_ code: Code, _ cause: String) { self.init(code, operation: "", object: "", cause: cause) }
-
-    static let unexpectedReply = FileFailure(.ioError, "unexpected reply from the node")
 }

@@ -49,9 +49,7 @@ final class PathSession: Sendable {
         let node = try await client.status()
         let session = try await client.openSession(report.id, options: options)
         // If this fails, the idle limit ends the session.
-        guard case .session(let status) = try await client.perform(.sessionStatus, session: session).outcome.value else {
-            throw FileFailure.unexpectedReply
-        }
+        let status = try await ServerSession(client, id: session).sessionStatus()
         let nodes = RegionNodes(origin, region: node.region.name)
         let link = SessionEndpoint.Link(generation: 1, node: nodes.node(client.address), nodeID: node.node, session: session)
         await nodes.learn(from: client.address)
@@ -164,26 +162,10 @@ final class PathSession: Sendable {
 
     // MARK: Names
 
-    func stat(_ path: FilePath, followLinks: Bool) async throws -> FileAttributes {
-        guard case .attributes(let attributes) = try await endpoint.perform(.stat(path: path, followLinks: followLinks)).value else {
-            throw FileFailure.unexpectedReply
-        }
-        return attributes
-    }
+    func stat(_ path: FilePath) async throws -> FileAttributes { try await endpoint.stat(path, followLinks: true) }
 
     func list(_ path: FilePath, _ call: Call) async throws -> [FileEntry] {
-        var all: [FileEntry] = []
-        var cookie: UInt64? = 0
-        while let after = cookie {
-            try call.checkCancellation()
-            guard case .entries(let page, let next) = try await endpoint.perform(.list(path: path, cookie: after, limit: 1_000)).value
-            else {
-                throw FileFailure.unexpectedReply
-            }
-            all += page
-            cookie = next
-        }
-        return all.sorted { $0.name.lexicographicallyPrecedes($1.name) }
+        try await endpoint.list(path, beforePage: call.checkCancellation).sorted { $0.name.lexicographicallyPrecedes($1.name) }
     }
 
     func makeDirectory(_ path: FilePath) async throws { try await endpoint.perform(.makeDirectory(path: path, mode: 0o755, parents: true)) }
@@ -201,22 +183,18 @@ final class PathSession: Sendable {
 
     private func rename(_ source: FilePath, _ object: InodeID?, to destination: FilePath, overwrite: Bool) async throws {
         _ = try await endpoint.perform(.rename(from: source, to: destination, noReplace: !overwrite), payload: nil, object: object)
-
     }
 
     /// The inode by which a network file system's session recognises its own change after a lost reply.
     private func identity(_ path: FilePath) async throws -> InodeID? {
-        endpoint.isVolume ? nil : try await stat(path, followLinks: false).inode
+        endpoint.isVolume ? nil : try await endpoint.stat(path, followLinks: false).inode
     }
 
     // MARK: Content
 
     /// Passes the bytes of `range` to `sink`, in order. The range may extend past the end of the file.
     func read(_ path: FilePath, _ range: Range<UInt64>, _ call: Call, into sink: (ByteBuffer) async throws -> Void) async throws {
-        guard case .opened(let handle, let attributes) = try await endpoint.perform(.open(path: path, mode: .read)).value else {
-            throw FileFailure.unexpectedReply
-        }
-
+        let (handle, attributes, _) = try await endpoint.open(path, .read)
         var failure: (any Error)?
         do {
             let end: UInt64 = min(range.upperBound, attributes.size)
@@ -273,7 +251,7 @@ final class PathSession: Sendable {
             try await makeDirectory(path.parent)
             return try await create(path, file, makesParents: false)
         }
-        guard case .opened(let handle, let attributes) = value else { throw FileFailure.unexpectedReply }
+        guard case .opened(let handle, let attributes) = value else { throw FileFailure.unexpectedReply(to: .make(path: path, file)) }
         return (handle, attributes.inode)
     }
 
@@ -317,7 +295,7 @@ final class PathSession: Sendable {
 
     func mayBeStale() async throws -> Bool {
         guard case .session(let status) = try await endpoint.perform(.sessionStatus, within: timeout) else {
-            throw FileFailure.unexpectedReply
+            throw FileFailure.unexpectedReply(to: .sessionStatus)
         }
         return status.mayBeStale
     }

@@ -74,7 +74,7 @@ public class RemoteFileSystem: @unchecked Sendable {
     public func stat(_ path: String) async throws(AtollError) -> FileInfo {
         try await session.run("stat \(path)", .read) { [session] _ in
             let path = try Self.parse(path)
-            return FileInfo(name: path.name ?? [], try await session.stat(path, followLinks: true))
+            return FileInfo(name: path.name ?? [], try await session.stat(path))
         }
     }
 

@@ -240,7 +240,7 @@ package struct BackupJob: Sendable {
                 let statistics = try await session.statistics()
                 saved.quotaBytes = statistics.maximumBytes
                 guard saved.kind == .volume else { return warnOfLargeClone(saved.name, statistics) }
-                saved.version = try await session.version().rawValue
+                saved.version = try await session.sessionStatus().version.rawValue
                 let known = saved.tagged.last { $0.version == saved.version }
                 saved.tree = if let known { known.tree } else { try await copy(session, isLive: false) }
             }

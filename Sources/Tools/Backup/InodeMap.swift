@@ -33,6 +33,6 @@ struct InodeMap: Sendable {
     /// Looks entries up again. A volume's commit renumbers the objects that it creates.
     mutating func refresh(_ entries: [Entry], in session: TreeSession) async throws {
         for entry in entries { inodes[entry.inode] = nil }
-        try await visit(entries) { _, path, _ in try await session.stat(path).inode }
+        try await visit(entries) { _, path, _ in try await session.stat(path, followLinks: false).inode }
     }
 }

@@ -40,7 +40,7 @@ struct SmallFileWriter: Sendable {
     func divide(resuming entries: [Entry]) async throws -> (absent: [Entry], present: [Entry]) {
         let isPresent = try await entries.concurrentMap { entry in
             guard let path = path(of: entry) else { return false }
-            return try await session.find(path) != nil
+            return try await session.find(path, followLinks: false) != nil
         }
         let pairs = Array(zip(entries, isPresent))
         return (pairs.filter { !$0.1 }.map(\.0), pairs.filter(\.1).map(\.0))

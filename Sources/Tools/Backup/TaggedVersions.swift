@@ -60,7 +60,7 @@ struct TaggedVersions {
     private func emptyIfTagged() async throws {
         let tagged = try await tags().map(\.version)
         try await TreeSession.with(client, volume, readOnly: false) { session in
-            if tagged.contains(try await session.version()) { try await session.perform(.rollback(to: VersionID(0))) }
+            if tagged.contains(try await session.sessionStatus().version) { try await session.perform(.rollback(to: VersionID(0))) }
         }
     }
 

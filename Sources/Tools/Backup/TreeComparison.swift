@@ -57,10 +57,7 @@ struct TreeComparison: Sendable {
         var listing = Listing()
         var next: UInt64? = 0
         while let cookie = next {
-            guard
-                case .entries(let entries, let more) = try await session.perform(
-                    .list(path: FilePath(directory), cookie: cookie, limit: 1_000))
-            else { throw Mismatch(cause: "a directory cannot be listed") }
+            let (entries, more) = try await session.page(of: FilePath(directory), cookie: cookie, limit: 1_000)
             for entry in entries { listing.add(entry.name, Entry.Status(entry.attributes)) }
             next = more
         }
@@ -91,7 +88,7 @@ struct TreeComparison: Sendable {
 
     private func compare(_ entry: Entry, at path: FilePath, linked: InodeID?) async throws -> InodeID {
         let name = entry.name.isEmpty ? "the root directory" : "'\(Terminal.escaped(entry.name))'"
-        guard let found = try await session.find(path) else { throw Mismatch(cause: "\(name) is missing") }
+        guard let found = try await session.find(path, followLinks: false) else { throw Mismatch(cause: "\(name) is missing") }
         if let linked {
             guard found.inode == linked else { throw Mismatch(cause: "\(name) is not a hard link") }
             return linked

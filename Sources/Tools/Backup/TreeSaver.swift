@@ -72,7 +72,7 @@ struct TreeSaver: Sendable {
 
     /// Visits every name in batches, each directory before its entries. Returns a digest of all change ids.
     private func walk(_ visit: ([Listed]) async throws -> Void) async throws -> Digest {
-        let root = try await session.stat(.root)
+        let root = try await session.stat(.root, followLinks: false)
         var batch = [Listed(entry: Entry(root, parent: 0, name: []), attributes: root)]
         var pending: [Cursor] = []
         var changes = Digest.zero
@@ -98,13 +98,11 @@ struct TreeSaver: Sendable {
     }
 
     private func list(_ cursor: Cursor) async throws -> ([Listed], Cursor?) {
-        try await session.query(.list(path: FilePath(cursor.directory), cookie: cursor.cookie, limit: 256)) { value in
-            guard case .entries(let entries, let next) = value else { return nil }
-            let listed = entries.map {
-                Listed(entry: Entry($0.attributes, parent: cursor.directory.rawValue, name: $0.name), attributes: $0.attributes)
-            }
-            return (listed, next.map { Cursor(directory: cursor.directory, cookie: $0) })
+        let (entries, next) = try await session.page(of: FilePath(cursor.directory), cookie: cursor.cookie, limit: 256)
+        let listed = entries.map {
+            Listed(entry: Entry($0.attributes, parent: cursor.directory.rawValue, name: $0.name), attributes: $0.attributes)
         }
+        return (listed, next.map { Cursor(directory: cursor.directory, cookie: $0) })
     }
 
     /// Reads the files that fit into an entry's head, many in one request.

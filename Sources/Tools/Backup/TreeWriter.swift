@@ -77,7 +77,7 @@ struct TreeWriter: Sendable {
 
     private func create(_ entry: Entry, at path: FilePath, linked: InodeID?) async throws -> InodeID {
         if path.isRoot { return .root }
-        if isResuming, let found = try await session.find(path) {
+        if isResuming, let found = try await session.find(path, followLinks: false) {
             // The modification time is set last, so it marks a complete object.
             if entry.isDirectory || entry.isLink { return found.inode }
             if found.modified == entry.status.modified {
@@ -118,7 +118,7 @@ struct TreeWriter: Sendable {
         func send(keeping limit: Int) async throws {
             while pending.readableBytes > limit, let part = pending.readSlice(length: min(pending.readableBytes, TreeSession.transferBytes))
             {
-                try await session.perform(.write(handle: handle, offset: start), payload: part)
+                _ = try await session.perform(.write(handle: handle, offset: start), payload: part)
                 start += UInt64(part.readableBytes)
                 progress.add(part.readableBytes)
             }

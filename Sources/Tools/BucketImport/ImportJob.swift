@@ -74,13 +74,13 @@ package struct ImportJob: Sendable {
 
     private func run(into destination: FilePath) async throws {
         defer { progress.end() }
-        let hadUploads = try await session.find(.s3Staging) != nil
-        let isResumed = try await session.find(staged.directory) != nil
+        let hadUploads = try await session.find(.s3Staging, followLinks: false) != nil
+        let isResumed = try await session.find(staged.directory, followLinks: false) != nil
         if isResumed, damaged.hasAny(in: staged.directory) { try await session.removeAll(staged.directory) }
         let hasCheckpoints = try await copyAll(isFirst: isEmpty(destination), isResumed: isResumed)
         var totals = Totals()
         try await source.forEachPage { try await publish($0, &totals) }
-        if try await session.find(staged.directory) != nil {
+        if try await session.find(staged.directory, followLinks: false) != nil {
             try await session.removeAll(hadUploads || hasCheckpoints ? staged.directory : .s3Staging)
         }
         let receipt = try await commit(
@@ -110,12 +110,10 @@ package struct ImportJob: Sendable {
     }
 
     private func isEmpty(_ directory: FilePath) async throws -> Bool {
-        do {
-            guard case .entries(let entries, _) = try await session.perform(.list(path: directory, cookie: 0, limit: 1)) else {
-                return false
-            }
-            return entries.isEmpty
-        } catch let failure as FileFailure where [.notFound, .notDirectory].contains(failure.code) {
+        do throws(FileFailure) {
+            return try await session.page(of: directory, cookie: 0, limit: 1).entries.isEmpty
+        } catch {
+            guard [.notFound, .notDirectory].contains(error.code) else { throw error }
             return true
         }
     }

@@ -33,11 +33,12 @@ final class StagedObjects: Sendable {
 
     /// Whether the file is a copy of this version of the object, and has not been modified since.
     func isCopy(of item: Item, at path: FilePath) async throws -> Bool {
-        do {
-            let found = try await session.stat(path)
+        do throws(FileFailure) {
+            let found = try await session.stat(path, followLinks: false)
             guard found.type == .file, found.size == item.object.size, found.modified == item.modified else { return false }
-            return try await session.perform(.getXattr(path: path, name: Self.attribute)) == .bytes(item.fingerprint)
-        } catch let failure as FileFailure where [.notFound, .noData, .notDirectory].contains(failure.code) {
+            return try await session.xattr(Self.attribute, of: path) == item.fingerprint
+        } catch {
+            guard [.notFound, .noData, .notDirectory].contains(error.code) else { throw error }
             return false
         }
     }
@@ -104,11 +105,9 @@ final class StagedObjects: Sendable {
     /// Returns false if the object is archived.
     private func copy(large item: Item) async throws -> Bool {
         let path = path(of: item)
-        let handle: HandleID = try await session.query(.open(path: path, mode: .replace(mode: 0o644, refuseExisting: false))) {
-            if case .opened(let handle, _) = $0 { handle } else { nil }
-        }
+        let handle = try await session.open(path, .replace(mode: 0o644, refuseExisting: false)).handle
         let isWhole = try await source.read(item) { offset, bytes in
-            try await session.perform(.write(handle: handle, offset: offset), payload: bytes)
+            _ = try await session.perform(.write(handle: handle, offset: offset), payload: bytes)
             progress.add(bytes.readableBytes)
         }
         try await session.perform(.close(handle: handle, abandon: !isWhole))

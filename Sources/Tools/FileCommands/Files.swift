@@ -44,38 +44,9 @@ package struct Files: FileSession {
         try await client.perform(operation, session: session, payload: payload, within: limit)
     }
 
-    /// Nil where there is nothing.
-    func stat(_ path: FilePath, followLinks: Bool = true) async throws -> FileAttributes? {
-        do throws(FileFailure) {
-            guard case .attributes(let attributes) = try await perform(.stat(path: path, followLinks: followLinks)).value else {
-                return nil
-            }
-            return attributes
-        } catch {
-            guard error.code == .notFound else { throw error }
-            return nil
-        }
-    }
-
     func existing(_ path: FilePath, followLinks: Bool = true) async throws -> FileAttributes {
-        guard let attributes = try await stat(path, followLinks: followLinks) else {
-            throw missing(path)
-        }
+        guard let attributes = try await find(path, followLinks: followLinks) else { throw missing(path) }
         return attributes
-    }
-
-    /// All entries of a directory, page by page.
-    func list(_ path: FilePath) async throws -> [FileEntry] {
-        var entries: [FileEntry] = []
-        var cookie: UInt64 = 0
-        while true {
-            guard case .entries(let page, let next) = try await perform(.list(path: path, cookie: cookie, limit: 1_000)).value else {
-                return entries
-            }
-            entries += page
-            guard let next else { return entries }
-            cookie = next
-        }
     }
 
     /// Nil if there is no such directory.

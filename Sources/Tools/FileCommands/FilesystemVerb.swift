@@ -113,7 +113,8 @@ package struct FilesystemVerb: Sendable {
 
     /// A region that cannot reach a volume's leader stays readable, at the last version that it has.
     private static func warnIfStale(_ files: Files) async throws {
-        guard case .session(let status) = try await files.perform(.sessionStatus).value, status.mayBeStale else { return }
+        let status = try await files.sessionStatus()
+        guard status.mayBeStale else { return }
         let cause = "the leader of \(Terminal.escaped(files.label)) is unreachable"
         Terminal.error("warning: \(cause), so \(status.version) may not be the newest version; see `atoll status`")
     }

@@ -133,10 +133,11 @@ package struct GetVerb: Sendable {
     private func isPattern(_ files: Files) async throws -> Bool {
         guard verb.kind == .nfs, remote.contains(where: Glob.isWild) else { return false }
         guard let path = FilePath(remoteBytes) else { return true }
-        do {
-            let literal = try await files.stat(path, followLinks: false)
+        do throws(FileFailure) {
+            let literal = try await files.find(path, followLinks: false)
             return literal == nil
-        } catch let failure as FileFailure where failure.code == .nameTooLong || failure.code == .notDirectory {
+        } catch {
+            guard error.code == .nameTooLong || error.code == .notDirectory else { throw error }
             return true
         }
     }
@@ -145,7 +146,7 @@ package struct GetVerb: Sendable {
     private func root(_ files: Files) async throws -> Item {
         let path = try remotePath()
         let attributes: FileAttributes
-        if let followed = try await files.stat(path) {
+        if let followed = try await files.find(path, followLinks: true) {
             attributes = followed
         } else {
             // A dangling symbolic link is fetched as a link.

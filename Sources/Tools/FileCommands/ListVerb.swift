@@ -94,7 +94,7 @@ extension FilesystemVerb {
             let filesystem = try await find(name, connection)
             let clock = ContinuousClock.now
             let receipt = try await session(filesystem, connection, readOnly: false) { files in
-                let found = try await files.stat(destination)
+                let found = try await files.find(destination, followLinks: true)
                 let isDirectory = found?.type == .directory || last.hasSuffix("/")
                 guard sources.count == 1 || isDirectory else {
                     throw CommandFailure.usage(

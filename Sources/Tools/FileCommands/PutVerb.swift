@@ -216,7 +216,7 @@ package struct PutVerb: Sendable {
             // What is skipped or deleted is decided against the newest version.
             try await files.requireNewest(hint: "see `atoll status`")
         }
-        let existing = try await files.stat(destination)
+        let existing = try await files.find(destination, followLinks: true)
         let isDirectory = namesAreExplicit || remote.hasSuffix("/") || destination.isRoot || existing?.type == .directory
         guard isDirectory || sources.count == 1 else {
             throw CommandFailure.usage(
@@ -231,7 +231,7 @@ package struct PutVerb: Sendable {
         var trees: [(root: UploadWalk.Directory, bytes: UInt64)] = []
         for root in roots where root.status.isDirectory {
             let bytes: UInt64 = try source.survey(root, checksFiles: options.deletes)
-            var stored = try await files.stat(root.remote, followLinks: false)
+            var stored = try await files.find(root.remote, followLinks: false)
             if stored?.type == .symlink, root.remote == destination { stored = try follow(stored, to: existing, destination, files) }
             trees.append((root: UploadWalk.Directory(item: root, stored: stored), bytes: bytes))
         }
@@ -263,7 +263,7 @@ package struct PutVerb: Sendable {
         try deletions.approve(plans)
         if plans.contains(where: { $0.isDestructive }) { try await undo.prepare(files) }
         try await others.concurrentMap { (item: Item) async throws -> Void in
-            if try await files.stat(item.remote, followLinks: false) != nil { try await undo.willChange(item.remote, files) }
+            if try await files.find(item.remote, followLinks: false) != nil { try await undo.willChange(item.remote, files) }
         }
     }
 
@@ -294,10 +294,10 @@ package struct PutVerb: Sendable {
         }
         guard var path = roots.first(where: depends)?.remote.parent else { return roots }
         var found: FileAttributes? = existing
-        if path != destination { found = try await files.stat(path) }
+        if path != destination { found = try await files.find(path, followLinks: true) }
         while found == nil, !path.isRoot {
             path = path.parent
-            found = try await files.stat(path)
+            found = try await files.find(path, followLinks: true)
         }
         guard let directory = found else { return roots }
         var items: [Item] = roots
@@ -347,7 +347,7 @@ package struct PutVerb: Sendable {
     /// Uploads the sources that are no directories.
     private func store(_ items: [Item], _ files: Files) async throws -> TransferTotals {
         for item in items where !force {
-            if try await files.stat(item.remote, followLinks: false) != nil { throw exists(item.remote, files) }
+            if try await files.find(item.remote, followLinks: false) != nil { throw exists(item.remote, files) }
         }
         let size: UInt64 = items.reduce(0) { $0 + ($1.status.isFile ? $1.status.size : 0) }
         for item in items { options.list("upload", item.remote.shown) }

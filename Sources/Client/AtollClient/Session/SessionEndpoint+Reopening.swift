@@ -105,7 +105,7 @@ extension SessionEndpoint {
                 throw error.code == .notSupported || error.code == .invalid ? refusal : error
             }
         }
-        guard case .opened(let real, _) = reply.outcome.value else { throw Self.unexpectedReply(operation) }
+        guard case .opened(let real, _) = reply.outcome.value else { throw FileFailure.unexpectedReply(to: operation) }
         return real
     }
 

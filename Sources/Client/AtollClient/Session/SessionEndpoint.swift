@@ -371,10 +371,6 @@ package final class SessionEndpoint: MountableSession {
         FileFailure(.timedOut, operation: operation.name, object: "mount", cause: "cancelled")
     }
 
-    static func unexpectedReply(_ operation: FileOperation) -> FileFailure {
-        FileFailure(.ioError, operation: operation.name, object: "session", cause: "unexpected reply from the node")
-    }
-
     static func late(_ operation: FileOperation, _ failure: FileFailure) -> FileFailure {
         FileFailure(.timedOut, operation: operation.name, object: failure.object, cause: failure.cause, hint: failure.hint)
     }

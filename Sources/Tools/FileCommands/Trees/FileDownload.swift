@@ -45,7 +45,7 @@ final class FileDownload: Sendable {
             guard let directory = DirectoryAlias(item.local.parent) else { throw failure(item.local) }
             defer { directory.release() }
             guard item.attributes.type == .symlink else { return try await fetchFile(item, into: directory) }
-            guard case .link(let target) = try await files.perform(.readLink(path: item.address)).value else { return 0 }
+            let target = try await files.readLink(item.address)
             let destination = directory.entry(item.local.name)
             if force { unlink(destination) }
             guard symlink(LocalPath.terminated(target), destination) == 0 else { throw failure(item.local) }
@@ -150,7 +150,7 @@ final class FileDownload: Sendable {
             _ = try await read(item, range: start..<end) { try await append($0, of: item, to: &writer) }
             guard writer.offset == end else { return false }
         }
-        let now = try await files.stat(item.remote)
+        let now = try await files.find(item.remote, followLinks: true)
         return now?.inode == listed.inode && now?.changeID == listed.changeID
     }
 
@@ -210,7 +210,7 @@ final class FileDownload: Sendable {
 
     private func keep(_ names: [[UInt8]], of item: Item, in local: String) async throws {
         for name in names {
-            guard case .bytes(let value) = try await files.perform(.getXattr(path: item.address, name: name)).value else { continue }
+            let value = try await files.xattr(name, of: item.address)
             if !LocalAttributes.setExtended(local, name, value) { warn("extended attributes", item) }
         }
     }

@@ -32,7 +32,7 @@ struct FileUpload: Sendable {
 
     private func putLink(_ item: PutVerb.Item) async throws -> Bool {
         guard let target = try item.linkTarget(operation) else { return false }
-        if force, try await files.stat(item.remote, followLinks: false) != nil {
+        if force, try await files.find(item.remote, followLinks: false) != nil {
             try await files.perform(.remove(path: item.remote, recursive: false))
         }
         try await files.perform(.symlink(target: target, path: item.remote))

@@ -10,10 +10,7 @@ import Primitives
 extension Files {
     /// Whether the link's target, or the file's content and `user.*` attributes, are already stored.
     func holds(_ item: PutVerb.Item) async throws -> Bool {
-        if item.status.isLink {
-            guard case .link(let target) = try await perform(.readLink(path: item.remote)).value else { return false }
-            return try target == item.linkTarget(names.operation)
-        }
+        if item.status.isLink { return try await readLink(item.remote) == item.linkTarget(names.operation) }
         let local = LocalAttributes.extended(item.local)
         guard try await userAttributeNames(item.remote).count == local.count, try await absent(local, at: item.remote).isEmpty else {
             return false
@@ -22,8 +19,7 @@ extension Files {
     }
 
     func userAttributeNames(_ path: FilePath) async throws -> [[UInt8]] {
-        guard case .names(let names) = try await perform(.listXattrs(path: path)).value else { return [] }
-        return names.filter { $0.starts(with: "user.".utf8) }
+        try await xattrNames(of: path).filter { $0.starts(with: "user.".utf8) }
     }
 
     /// The item with its stored ACL, if it has one.
@@ -31,8 +27,8 @@ extension Files {
         guard item.attributes.hasACL else { return item }
         var result: GetVerb.Item = item
         do throws(FileFailure) {
-            let reply: FileOutcome = try await perform(.getXattr(path: item.address, name: AccessControlList.accessName))
-            if case .bytes(let value) = reply.value { result.acl = try? AccessControlList(xattr: value) }
+            let value = try await xattr(AccessControlList.accessName, of: item.address)
+            result.acl = try? AccessControlList(xattr: value)
         } catch {
             guard error.code == .noData else { throw error }
         }
@@ -44,7 +40,7 @@ extension Files {
         var absent: [LocalAttributes.Extended] = []
         for attribute in attributes {
             do throws(FileFailure) {
-                if try await perform(.getXattr(path: path, name: attribute.name)).value == .bytes(attribute.value) { continue }
+                if try await xattr(attribute.name, of: path) == attribute.value { continue }
             } catch {
                 guard error.code == .noData else { throw error }
             }

@@ -13,13 +13,10 @@ struct MirrorCheck {
 
     /// Call this before the commit. `roots` are the stored directories that were mirrored.
     init(_ files: Files, _ source: LocalSource, roots: [FilePath]) async throws {
-        guard case .session(let status) = try await files.perform(.sessionStatus).value else {
-            throw CommandFailure(source.operation, files.label, "unexpected response from the node", hint: "retry the upload")
-        }
         self.files = files
         self.source = source
         self.roots = roots
-        base = status.version
+        base = try await files.sessionStatus().version
     }
 
     func confirm(_ receipt: CommitReceipt) async throws {

@@ -228,7 +228,7 @@ extension SessionEndpoint {
             if !state.files.values.contains(where: \.writes) { state.volume.mayBeReplaced = false }
             if case .receipt(let receipt) = value, receipt.changes == 0 { state.volume.journal.dropAttempt() }
         }
-        guard case .receipt(let receipt) = value else { throw Self.unexpectedReply(.commit(options)) }
+        guard case .receipt(let receipt) = value else { throw FileFailure.unexpectedReply(to: .commit(options)) }
         // The commit has succeeded either way. Until a checkpoint does, the journal and the volume's hold reproduce it.
         if state.withLock({ $0.volume.isResumable && ($0.volume.journal.attempt != nil || $0.volume.journal.hasChanges) }) {
             await checkpointAfterCommit(link, until: max(end, .now + Self.usual))
@@ -267,10 +267,10 @@ extension SessionEndpoint {
             let operation = FileOperation.resume(.checkpoint(part: received))
             guard case .bytes(let bytes) = try await send(operation, link, until: end), let page = try? CheckpointPage(xdr: bytes),
                 !page.parts.isEmpty
-            else { throw Self.unexpectedReply(operation) }
+            else { throw FileFailure.unexpectedReply(to: operation) }
             if received == 0 { parts = Array(state.withLock { $0.volume.checkpoint ?? [] }.prefix(Int(page.kept))) }
             isNewChain = page.kept == 0
-            guard parts.count == page.kept + received else { throw Self.unexpectedReply(operation) }
+            guard parts.count == page.kept + received else { throw FileFailure.unexpectedReply(to: operation) }
             let new = page.parts.map { KeptWrite(offset: 0, bytes: ByteBuffer(bytes: $0)) }
             parts += new
             received += UInt32(new.count)
@@ -335,7 +335,9 @@ extension SessionEndpoint {
                 try? await Task.sleep(for: .milliseconds(20))
             }
         }
-        guard case .bytes(let bytes) = reply, let start = try? ResumeStart(xdr: bytes) else { throw Self.unexpectedReply(operation) }
+        guard case .bytes(let bytes) = reply, let start = try? ResumeStart(xdr: bytes) else {
+            throw FileFailure.unexpectedReply(to: operation)
+        }
         state.withLock { state in
             guard state.isPresent(link) else { return }
             (state.volume.isResumable, state.volume.wantsCheckpoint) = (true, true)

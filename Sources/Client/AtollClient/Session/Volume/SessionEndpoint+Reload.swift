@@ -51,7 +51,7 @@ extension SessionEndpoint {
             }
             do throws(FileFailure) {
                 if case .session(let status) = try await once(.resume(.prepareReload(mode, discard: discard)), until: end) { return status }
-                throw Self.unexpectedReply(operation)
+                throw FileFailure.unexpectedReply(to: operation)
             } catch {
                 // A successor has the last commit's changes staged until it has settled that commit.
                 guard error.code == .conflict, link.generation != generation, .now < end else { throw error }
@@ -89,7 +89,7 @@ extension SessionEndpoint {
         let value = try await persistently(link, retries: isResumable) { () async throws(FileFailure) in
             try await send(operation, link, until: isResumable ? nil : end)
         }
-        guard case .session(let status) = value else { throw Self.unexpectedReply(operation) }
+        guard case .session(let status) = value else { throw FileFailure.unexpectedReply(to: operation) }
         if isResumable {
             state.withLock { $0.volume.hasSynced = false }
             let stale = try await closeStaleWriters(link)
