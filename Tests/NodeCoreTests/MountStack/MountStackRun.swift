@@ -1,4 +1,5 @@
 import FileAPI
+import FileService
 import Namespace
 import NodeCore
 import Primitives

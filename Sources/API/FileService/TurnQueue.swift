@@ -1,11 +1,12 @@
-import FileAPI
-import Primitives
+package import FileAPI
+package import Primitives
 import Synchronization
 
-/// Orders the changes of a volume session. Changes run side by side only if they commute, so the order in which their replies are
-/// journaled gives the state that the node has. Turns are granted in order of arrival.
-final class TurnQueue: Sendable {
-    enum Scope: Sendable {
+/// Runs conflicting work in order of arrival, and other work side by side.
+///
+/// A volume session's changes conflict unless they commute, so the order in which their replies are journaled gives the node's state.
+package final class TurnQueue: Sendable {
+    package enum Scope: Hashable, Sendable {
         /// Bytes on their way into a file's stage. They do not change the tree.
         case write(InodeID, Range<UInt64>)
         /// Opening, flushing or closing one file.
@@ -14,10 +15,13 @@ final class TurnQueue: Sendable {
         case tree
         /// A commit, a reload or a checkpoint.
         case everything
+        /// Work of a mount on one of its nodes.
+        case node(UInt64)
 
         func conflicts(with other: Scope) -> Bool {
             switch (self, other) {
             case (.everything, _), (_, .everything): true
+            case (.node, _), (_, .node): self == other
             case (.write(let one, let range), .write(let another, let others)): one == another && range.overlaps(others)
             case (.write(let one, _), .file(let another)), (.file(let one), .write(let another, _)), (.file(let one), .file(let another)):
                 one == another
@@ -31,13 +35,20 @@ final class TurnQueue: Sendable {
         let number: UInt64
         let scope: Scope
         var isGranted = false
+        /// The failure of an earlier turn that this one waited for.
+        var failure: FileFailure?
         var waiter: CheckedContinuation<Bool, Never>?
     }
 
     private let state = Mutex<(turns: [Turn], next: UInt64)>(([], 0))
 
+    package init() {}
+
+    /// Whether a turn of this scope would have to wait.
+    package func isTaken(_ scope: Scope) -> Bool { state.withLock { $0.turns.contains { $0.scope.conflicts(with: scope) } } }
+
     /// Returns nil if the task is cancelled while it waits. Otherwise `leave` must follow.
-    func enter(_ scope: Scope) async -> UInt64? {
+    package func enter(_ scope: Scope) async -> UInt64? {
         let (number, isFree) = state.withLock { state in
             state.next += 1
             let isFree = !state.turns.contains { $0.scope.conflicts(with: scope) }
@@ -61,7 +72,18 @@ final class TurnQueue: Sendable {
         return isGranted ? number : nil
     }
 
-    func leave(_ number: UInt64) { remove(number, ifWaiting: false) }
+    package func leave(_ number: UInt64) { remove(number, ifWaiting: false) }
+
+    /// Marks the turns that are waiting for `scope`. Each is still granted, and then finds the failure with `failure(of:)`.
+    package func failWaiters(for scope: Scope, with failure: FileFailure) {
+        state.withLock { state in
+            for index in state.turns.indices where !state.turns[index].isGranted && state.turns[index].scope.conflicts(with: scope) {
+                state.turns[index].failure = failure
+            }
+        }
+    }
+
+    package func failure(of number: UInt64) -> FileFailure? { state.withLock { $0.turns.first { $0.number == number }?.failure } }
 
     private func remove(_ number: UInt64, ifWaiting: Bool) {
         let resumed = state.withLock { state -> [(CheckedContinuation<Bool, Never>?, Bool)] in
