@@ -1,47 +1,17 @@
 package import APISchema
 import Foundation
+package import Primitives
 
-/// Rows for people and programs: aligned with a header on a terminal, plain lines with tabs in a
-/// pipe, and with `--json` an object under one key.
-package struct Table {
-    struct Column {
-        var title: String
-        var isRight = false
-    }
+/// Lets commands build a table without importing `Primitives`.
+package typealias Table = TextTable
 
-    var columns: [Column]
-    package var rows: [[String]] = []
-
-    /// Titles; those that begin with `>` are aligned to the right.
-    package init(_ titles: String...) {
-        columns = titles.map { $0.hasPrefix(">") ? Column(title: String($0.dropFirst()), isRight: true) : Column(title: $0) }
-    }
-
-    package mutating func add(_ cells: String...) { add(row: cells) }
-
-    package mutating func add(row cells: [String]) {
-        precondition(cells.count == columns.count, "\(cells.count) cells for \(columns.count) columns")
-        rows.append(cells.map(Terminal.escaped))
-    }
-
+extension TextTable {
+    /// Prints aligned columns with a header on a terminal, and lines with tabs in a pipe.
     package func show() {
-        guard Terminal.outputIsTerminal else {
-            for row in rows { Terminal.line(row.joined(separator: "\t")) }
-            return
-        }
-        let widths = columns.indices.map { index in ([columns[index].title] + rows.map { $0[index] }).map(\.count).max() ?? 0 }
-        Terminal.line(aligned(columns.map(\.title), widths))
-        for row in rows { Terminal.line(aligned(row, widths)) }
-    }
-
-    private func aligned(_ cells: [String], _ widths: [Int]) -> String {
-        let padded = cells.indices.map { index in
-            let space = String(repeating: " ", count: widths[index] - cells[index].count)
-            return columns[index].isRight ? space + cells[index] : cells[index] + space
-        }
-        var line = padded.joined(separator: "  ")
-        while line.hasSuffix(" ") { line.removeLast() }
-        return line
+        let lines = rows.map { $0.map(Terminal.escaped) }
+        guard Terminal.outputIsTerminal else { return lines.forEach { Terminal.line($0.joined(separator: "\t")) } }
+        let widths = widths { Terminal.escaped($0).count }
+        for cells in [header] + lines { Terminal.line(aligned(cells, to: widths, by: \.count)) }
     }
 }
 

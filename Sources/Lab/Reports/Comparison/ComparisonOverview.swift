@@ -1,4 +1,5 @@
 internal import Foundation
+import Primitives
 internal import Workloads
 
 /// The content that the terminal and `report.md` both lead with. Nothing here is escaped.
@@ -35,7 +36,8 @@ struct ComparisonOverview {
         var table = TextTable([("workload", .left)] + regions.map { (label($0), .left) })
         for workload in report.workloads {
             let own = passes.filter { $0.workload == workload.name }
-            table.add([workload.name] + regions.map { region in Self.cell(own.first { $0.region == region.id }, withTimes: withTimes) })
+            table.add(
+                row: [workload.name] + regions.map { region in Self.cell(own.first { $0.region == region.id }, withTimes: withTimes) })
         }
         return table
     }
@@ -52,11 +54,7 @@ struct ComparisonOverview {
     }
 
     func programTable(_ regions: [ComparisonReport.MapSummary.Region]) -> TextTable {
-        var table = TextTable([
-            ("client region", .left), ("mount", .left), ("wall time", .right), ("spread", .right), ("waiting", .right), ("bytes", .right),
-            ("cost", .right),
-            ("result", .left),
-        ])
+        var table = TextTable("client region", "mount", ">wall time", ">spread", ">waiting", ">bytes", ">cost", "result")
         for region in regions {
             let pass = report.programPass(in: region.id)
             for kind in ["nfs", "volume"] {
@@ -64,7 +62,7 @@ struct ComparisonOverview {
                 var result = run.exitCode == 0 ? "" : "FAILED (exit code \(run.exitCode))"
                 if let pass, pass.faster == .even { result = "no clear difference" }
                 if let pass, pass.faster.rawValue == kind { result = "\(Figure.factor(pass.factor))× faster" }
-                table.add([
+                table.add(row: [
                     label(region), kind == "nfs" ? "NFS" : "volume", Figure.duration(run.wallMs), run.spreadText,
                     Figure.duration(run.waitMs),
                     Figure.bytes(run.wanBytes), Figure.dollars(run.costUsd), result,
@@ -84,7 +82,7 @@ struct ComparisonOverview {
         var table = TextTable([("kind", .left), ("stored", .right), ("sent", .right)] + regions.map { ("in \($0.id)", .right) })
         for row in [nfs, volume] {
             let bytes = [row.storedBytes, row.wanBytes].map { $0.map(Figure.bytes) ?? "unknown" }
-            table.add([HTMLReport.name(row.kind)] + bytes + regions.map { Figure.duration(row.readableMs(in: $0.id)) })
+            table.add(row: [HTMLReport.name(row.kind)] + bytes + regions.map { Figure.duration(row.readableMs(in: $0.id)) })
         }
         return table
     }

@@ -1,3 +1,5 @@
+import Primitives
+
 // What happened under faults, in words. Every outage has one figure, its `Downtime`.
 extension FaultsSection.Record {
     /// `region ap-northeast-1 cut off from all others for 10.0 s`
@@ -196,7 +198,7 @@ extension FaultsSection {
                     cells.append(text)
                 }
             }
-            table.add(cells)
+            table.add(row: cells)
         }
         return table
     }

@@ -1,3 +1,4 @@
+import Primitives
 internal import Workloads
 
 // The prediction for a terminal and for Markdown, and the table of costs.
@@ -24,7 +25,7 @@ extension TerminalReport {
                                 }
                             }
                             guard rows.contains(where: { $0 != nil }) else { continue }
-                            table.add([operation, cache, report.markedKind(kind, operation)] + rows.flatMap(Self.cells))
+                            table.add(row: [operation, cache, report.markedKind(kind, operation)] + rows.flatMap(Self.cells))
                         }
                     }
                 }
@@ -47,18 +48,17 @@ extension MarkdownReport {
     func prediction() -> String {
         guard let prediction = report.prediction, !report.workloads.isEmpty else { return "" }
         let out = heading("Predicted and measured") + list(prediction.sentences)
-        var table = TextTable([
-            ("workload", .left), ("operation", .left), ("kind", .left), ("region", .left), ("cache", .left), ("trips", .right),
-            ("predicted ms", .right), ("measured ms", .right), ("error", .right), ("MiB/s, predicted : measured", .right), ("cause", .left),
-        ])
-        for row in prediction.rows { table.add(row.cells(in: report)) }
+        var table = TextTable(
+            "workload", "operation", "kind", "region", "cache", ">trips", ">predicted ms", ">measured ms", ">error",
+            ">MiB/s, predicted : measured", "cause")
+        for row in prediction.rows { table.add(row: row.cells(in: report)) }
         return out + "\n" + table.markdown() + paragraph(ComparisonOverview.stagedLegend)
     }
 
     func costs() -> String {
         guard let costs = report.costs, !costs.entries.isEmpty else { return "" }
-        var table = TextTable([("kind", .left), ("call", .left), ("µs", .right), ("ns per unit", .right), ("unit", .left)])
-        for row in costs.cells { table.add(row) }
+        var table = TextTable("kind", "call", ">µs", ">ns per unit", "unit")
+        for row in costs.cells { table.add(row: row) }
         return heading("Simulated cost of local calls") + paragraph(costs.origin) + "\n" + table.markdown()
     }
 }

@@ -18,7 +18,7 @@ extension HTMLReport {
                 <div class="plot strips">
                 \(strips(record, regions))\(strip(axis: record))</div>
                 <details><summary>Table</summary>
-                \(table(zip(rows.header, rows.alignments).map { ($0, $1 == .left) }, rows.rows, isStacked: true))</details></div>
+                \(table(rows, isStacked: true))</details></div>
 
                 """
         }

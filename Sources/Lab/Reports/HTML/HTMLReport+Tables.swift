@@ -1,5 +1,11 @@
+import Primitives
+
 // The tables below the charts.
 extension HTMLReport {
+    func table(_ source: TextTable, isStacked: Bool = false) -> String {
+        table(zip(source.header, source.alignments).map { ($0, $1 == .left) }, source.rows, isStacked: isStacked)
+    }
+
     /// On a phone, a wide table scrolls sideways in its box. With `isStacked`, each row becomes a block of labelled cells instead.
     func table(_ columns: [(name: String, isLeft: Bool)], _ rows: [[String]], isStacked: Bool = false) -> String {
         let head = columns.map { "<th scope=\"col\"\($0.isLeft ? " class=\"left\"" : "")>\(escape($0.name))</th>" }.joined()

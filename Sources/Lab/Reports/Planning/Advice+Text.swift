@@ -1,3 +1,5 @@
+import Primitives
+
 // The advice for a terminal, Markdown and HTML: one recommendation, its command, a table, and the assumptions.
 extension Advice.Choice {
     /// By default five regions vote, or three if the cluster has fewer than five.
@@ -61,7 +63,7 @@ extension Advice {
             } else if choice.outlives == 0, choices.contains(where: { $0.outlives > 0 }) {
                 marks.append("not ranked")
             }
-            table.add([
+            table.add(row: [
                 choice.home, namesVoters ? choice.votersText : "\(choice.voters.count)",
                 Figure.duration(simulated?.commitMs ?? choice.commitMs), Figure.duration(simulated?.worstCommitMs ?? choice.worstCommitMs),
                 Figure.duration(simulated?.reloadMs ?? choice.reloadMs), Figure.dollars(choice.price), marks.joined(separator: ", "),
@@ -93,7 +95,7 @@ extension HTMLReport {
         return """
             <section id="advice"><h2>Where to put a volume</h2><p class="answer"><b>Recommended: \(escape(best.summary))</b></p>
             <p class="formula"><code>\(escape(best.command))</code></p><p>\(escape(advice.assumption))</p>
-            \(table(zip(rows.header, rows.alignments).map { ($0, $1 == .left) }, rows.rows, isStacked: true))
+            \(table(rows, isStacked: true))
             <p class="note">\(escape(advice.method.joined(separator: " ")))</p></section>
 
             """

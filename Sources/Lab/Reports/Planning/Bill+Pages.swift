@@ -1,3 +1,5 @@
+import Primitives
+
 // A report with a bill shows nothing else: no workloads were run for it.
 extension TerminalReport {
     /// There is no final line break. Commands are not wrapped, so that they can be copied.
@@ -62,9 +64,9 @@ extension HTMLReport {
             return "<section id=\"\(id)\"><h2>\(escape(title))</h2>\n<ul class=\"numbers\">\n"
                 + items.map { "<li>\($0)</li>\n" }.joined() + "</ul></section>\n"
         }
-        let rows = bill.table
+        var cells = bill.table
         // The line breaks show only on a narrow screen.
-        let cells: [[String]] = rows.rows.map { (row: [String]) -> [String] in
+        cells.rows = cells.rows.map { (row: [String]) -> [String] in
             [row[0]] + row.dropFirst().map { (cell: String) -> String in cell.replacing(", ", with: ",\n") }
         }
         let best: Int = bill.layouts.firstIndex { $0.kind == bill.recommended } ?? 0
@@ -76,7 +78,7 @@ extension HTMLReport {
             <p class="answer"><b>\(escape(bill.recommendation))</b> \(escape(bill.reason))</p>
             <p class="formula"><code>\(unbroken(bill[bill.recommended]?.command ?? ""))</code></p>
             \(bill.warnings.map { "<p class=\"alert\">\(unbroken($0))</p>\n" }.joined())\
-            \(table(zip(rows.header, rows.alignments).map { ($0, $1 == .left) }, cells))</section>
+            \(table(cells))</section>
 
             """
         return head + section("break-even", bill.breakEvenTitle, bill.breakEvenSentences.map(escape))

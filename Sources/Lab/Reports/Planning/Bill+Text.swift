@@ -1,3 +1,5 @@
+import Primitives
+
 // The sentences and the table of a bill. The text is not escaped.
 extension Bill.Kind {
     package var title: String {
@@ -136,7 +138,7 @@ extension Bill {
     /// One column for each layout.
     var table: TextTable {
         var table = TextTable([("", .left)] + layouts.map { ($0.kind.title, .right) })
-        func add(_ name: String, _ cell: (Layout) -> String) { table.add([name] + layouts.map(cell)) }
+        func add(_ name: String, _ cell: (Layout) -> String) { table.add(row: [name] + layouts.map(cell)) }
         add("Total a month") { Self.dollars($0.cost.totalUsd) }
         if layouts.allSatisfy({ $0.cost.firstMonthUsd != nil }) { add("First month, at most") { Self.dollars($0.cost.firstMonthUsd ?? 0) } }
         add("Storage") { "\(Self.size($0.cost.storedBytes + $0.cost.cacheBytes)), \(Self.dollars($0.cost.storageUsd))" }

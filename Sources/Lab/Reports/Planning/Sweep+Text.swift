@@ -1,3 +1,5 @@
+import Primitives
+
 // Sweeps as tables and phrases, for the terminal and Markdown.
 extension Sweep {
     /// The first point as `rtt=20ms`, which the report's other sections describe. Nil if they describe the unchanged workloads.
@@ -60,7 +62,7 @@ extension Sweep {
         for curve in all {
             let cells = order.map { ComparisonOverview.cell(curve.pass($0), withTimes: withTimes) }
             let region = withRoundTrips || curve.rttMs.allSatisfy { $0 == 0 } ? label(curve) : curve.region
-            table.add([(isOne ? "" : "\(curve.workload), ") + region] + cells + [outcome(curve)])
+            table.add(row: [(isOne ? "" : "\(curve.workload), ") + region] + cells + [outcome(curve)])
         }
         return table
     }
@@ -72,7 +74,7 @@ extension Sweep {
         for curve in curves {
             for index in order {
                 guard let pass = curve.pass(index) else { continue }
-                table.add([
+                table.add(row: [
                     curve.region, label(index), pass.rttMs == 0 ? "primary" : Figure.milliseconds(pass.rttMs),
                     Figure.milliseconds(pass.nfsMs), Figure.milliseconds(pass.volumeMs), ComparisonOverview.winner(pass),
                 ])

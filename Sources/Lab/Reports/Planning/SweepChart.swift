@@ -135,7 +135,7 @@ extension HTMLReport {
         let workloads = sweep.workloads.filter { !$0.curves.isEmpty }
         let tables = workloads.map { name, curves in
             let rows = sweep.table(curves)
-            return "<h3>\(escape(name))</h3>\n" + table(zip(rows.header, rows.alignments).map { ($0, $1 == .left) }, rows.rows)
+            return "<h3>\(escape(name))</h3>\n" + table(rows)
         }
         return """
             <section id="sweep"><h2>Sweep over \(escape(sweep.parameter))</h2>

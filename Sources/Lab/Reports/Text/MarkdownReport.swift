@@ -1,3 +1,5 @@
+import Primitives
+
 /// `report.md`: the terminal's summary in the same order, then the details and the method, for a pull request or a wiki.
 package struct MarkdownReport: Sendable {
     package let report: ComparisonReport
@@ -39,14 +41,11 @@ package struct MarkdownReport: Sendable {
     /// The figures of the latency card in `report.html`.
     private func latency() -> String {
         guard let chart = RegionChart(report, .latency) else { return "" }
-        var table = TextTable([
-            ("operation", .left), ("client region", .left), ("NFS", .right), ("NFS p99", .right), ("volume", .right),
-            ("volume p99", .right),
-        ])
+        var table = TextTable("operation", "client region", ">NFS", ">NFS p99", ">volume", ">volume p99")
         for column in chart.columns {
             for pair in column.pairs {
                 let times: [Double?] = [pair.nfs, pair.nfsRow.p99Ms, pair.volume, pair.volumeRow.p99Ms]
-                table.add(["\(column.title), \(column.statistic)", pair.region] + times.map { Figure.duration($0) })
+                table.add(row: ["\(column.title), \(column.statistic)", pair.region] + times.map { Figure.duration($0) })
             }
         }
         let notes: [String?] = [chart.source.sentence, chart.sampleWarning]
@@ -90,12 +89,9 @@ package struct MarkdownReport: Sendable {
     }
 
     private func passes() -> String {
-        var table = TextTable([
-            ("workload", .left), ("region", .left), ("cache", .left), ("NFS ms", .right), ("volume ms", .right),
-            ("faster", .left),
-        ])
+        var table = TextTable("workload", "region", "cache", ">NFS ms", ">volume ms", "faster")
         for pass in report.verdict.workloadPasses {
-            table.add([
+            table.add(row: [
                 pass.workload, pass.region, pass.cache, Figure.milliseconds(pass.nfsMs), Figure.milliseconds(pass.volumeMs),
                 ComparisonOverview.winner(pass),
             ])
@@ -104,15 +100,12 @@ package struct MarkdownReport: Sendable {
     }
 
     private func table(_ workload: ComparisonReport.WorkloadSummary) -> String {
-        var table = TextTable([
-            ("operation", .left), ("region", .left), ("kind", .left), ("cache", .left), ("samples", .right), ("p50 ms", .right),
-            ("p90 ms", .right),
-            ("p99 ms", .right), ("p50 range ms", .right), ("MiB/s", .right), ("round trips", .right), ("wide-area bytes", .right),
-            ("cost", .right), ("errors", .right),
-        ])
+        var table = TextTable(
+            "operation", "region", "kind", "cache", ">samples", ">p50 ms", ">p90 ms", ">p99 ms", ">p50 range ms", ">MiB/s", ">round trips",
+            ">wide-area bytes", ">cost", ">errors")
         for row in report.ordered(workload.name) {
             let spread = "\(Figure.milliseconds(row.spread.p50MinMs))–\(Figure.milliseconds(row.spread.p50MaxMs))"
-            table.add([
+            table.add(row: [
                 row.operation, row.region, report.markedKind(row.kind, row.operation), row.cache, "\(row.samples)",
                 Figure.milliseconds(row.p50Ms),
                 Figure.milliseconds(row.p90Ms), Figure.milliseconds(row.p99Ms), spread, row.mibPerS.map { Figure.milliseconds($0) } ?? "",
@@ -123,12 +116,10 @@ package struct MarkdownReport: Sendable {
     }
 
     private func checks() -> String {
-        var table = TextTable([
-            ("workload", .left), ("operation", .left), ("cache", .left), ("round trips", .right), ("RTT ms", .right), ("local ms", .right),
-            ("predicted ms", .right), ("measured ms", .right), ("error", .right),
-        ])
+        var table = TextTable(
+            "workload", "operation", "cache", ">round trips", ">RTT ms", ">local ms", ">predicted ms", ">measured ms", ">error")
         for check in report.roundTripChecks {
-            table.add([
+            table.add(row: [
                 check.workload, check.operation, check.cache, Figure.count(check.roundTrips), Figure.milliseconds(check.rttMs),
                 Figure.milliseconds(check.localMs), Figure.milliseconds(check.predictedMs), Figure.milliseconds(check.measuredMs),
                 Figure.percent(check.error),
@@ -138,11 +129,9 @@ package struct MarkdownReport: Sendable {
     }
 
     private func crossovers() -> String {
-        var table = TextTable([
-            ("workload", .left), ("operation", .left), ("NFS", .left), ("volume", .left), ("faster", .left),
-        ])
+        var table = TextTable("workload", "operation", "NFS", "volume", "faster")
         for line in report.crossovers {
-            table.add([
+            table.add(row: [
                 line.workload, line.operation, Self.formula(line.nfsHomeMs, line.nfsTrips),
                 Self.formula(line.volumeHomeMs, line.volumeTrips) + (report.isStagedOnly(line.operation) ? "†" : ""), line.words,
             ])
@@ -155,11 +144,9 @@ package struct MarkdownReport: Sendable {
     }
 
     private func traffic() -> String {
-        var table = TextTable([
-            ("workload", .left), ("kind", .left), ("phase", .left), ("link", .left), ("bytes", .right), ("cost", .right),
-        ])
+        var table = TextTable("workload", "kind", "phase", "link", ">bytes", ">cost")
         for row in report.traffic where row.bytes > 0 {
-            table.add([row.workload, row.kind, row.phase, "\(row.from) → \(row.to)", Figure.bytes(row.bytes), Figure.dollars(row.usd)])
+            table.add(row: [row.workload, row.kind, row.phase, "\(row.from) → \(row.to)", Figure.bytes(row.bytes), Figure.dollars(row.usd)])
         }
         return table.markdown()
     }

@@ -1,3 +1,4 @@
+import Primitives
 internal import Workloads
 
 /// The median and the 99th percentile on the first screen. Each workload shows the small operation that took the most time in its
@@ -32,14 +33,11 @@ struct TerminalLatencies {
     }
 
     var table: TextTable {
-        var table = TextTable([
-            ("workload", .left), ("operation", .left), ("from", .left), ("NFS median", .right), ("99th", .right),
-            ("volume median", .right), ("99th", .right), ("samples", .right),
-        ])
+        var table = TextTable("workload", "operation", "from", ">NFS median", ">99th", ">volume median", ">99th", ">samples")
         for (nfs, volume) in pairs {
             let times = [nfs.p50Ms, nfs.p99Ms, volume.p50Ms, volume.p99Ms].map { Figure.duration($0) }
             let samples = nfs.samples == volume.samples ? "\(nfs.samples)" : "\(nfs.samples) / \(volume.samples)"
-            table.add([nfs.workload, nfs.operation, nfs.region] + times + [samples])
+            table.add(row: [nfs.workload, nfs.operation, nfs.region] + times + [samples])
         }
         return table
     }

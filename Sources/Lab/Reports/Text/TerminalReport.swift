@@ -1,3 +1,5 @@
+import Primitives
+
 /// The comparison for a terminal of 120 columns: one screen, or the same followed by all details.
 package struct TerminalReport: Sendable {
     package static let width = 120
@@ -60,7 +62,7 @@ package struct TerminalReport: Sendable {
         for operation in report.operations(of: workload.name) {
             for cache in ["cold", "warm"] {
                 let cells = regions.flatMap { measured(workload.name, $0.id, operation, cache) }
-                if cells.contains(where: { $0 != "–" && $0 != "" }) { table.add([operation, cache] + cells) }
+                if cells.contains(where: { $0 != "–" && $0 != "" }) { table.add(row: [operation, cache] + cells) }
             }
         }
         // Names of the regions above their three columns.

@@ -1,3 +1,5 @@
+import Primitives
+
 /// The first screen of a comparison. Tables and lists show at most `rows` entries, and say so if they omit any.
 struct TerminalSummary {
     let report: ComparisonReport

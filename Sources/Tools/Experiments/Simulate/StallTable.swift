@@ -67,7 +67,7 @@ struct StallTable: Sendable {
         for region in cells.keys.sorted() {
             let causes = Set(failures.filter { $0.region == region }.map(\.cause.rawValue)).sorted()
             let label = causes.isEmpty ? region : "\(region) (\(causes.joined(separator: ", ")))"
-            table.add([label] + kinds.map { kind, _ in cells[region]?[kind].map(text) ?? "–" })
+            table.add(row: [label] + kinds.map { kind, _ in cells[region]?[kind].map(text) ?? "–" })
         }
         return table
     }
