@@ -1,3 +1,5 @@
+import Primitives
+
 /// Percent-encoding of bytes in paths and queries (RFC 3986 §2.1), so that any file name fits in a URL.
 package enum PercentCoding {
     private static let hexadecimal = Array("0123456789ABCDEF".utf8)
@@ -36,18 +38,9 @@ package enum PercentCoding {
                 out.append(byte)
                 continue
             }
-            guard let high = iterator.next().flatMap(digit), let low = iterator.next().flatMap(digit) else { return nil }
+            guard let high = iterator.next().flatMap(Hex.value), let low = iterator.next().flatMap(Hex.value) else { return nil }
             out.append(high << 4 | low)
         }
         return out
-    }
-
-    private static func digit(_ character: UInt8) -> UInt8? {
-        switch character {
-        case UInt8(ascii: "0")...UInt8(ascii: "9"): character - UInt8(ascii: "0")
-        case UInt8(ascii: "a")...UInt8(ascii: "f"): character - UInt8(ascii: "a") + 10
-        case UInt8(ascii: "A")...UInt8(ascii: "F"): character - UInt8(ascii: "A") + 10
-        default: nil
-        }
     }
 }

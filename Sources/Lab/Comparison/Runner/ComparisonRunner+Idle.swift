@@ -65,12 +65,7 @@ extension ComparisonRunner {
     }
 
     private func isBusy(_ volume: ServerSession?) async throws -> Bool {
-        if let volume {
-            guard case .session(let status) = try await volume.perform(.sessionStatus).value else {
-                throw ComparisonError("the node returned no session status")
-            }
-            if status.lag.contains(where: { $0.isInTouch && $0.commits > 0 }) { return true }
-        }
+        if let volume, try await volume.sessionStatus().lag.contains(where: { $0.isInTouch && $0.commits > 0 }) { return true }
         return try await client.isTransferring()
     }
 }
