@@ -99,7 +99,8 @@ class Comparison:
         self.stale.pop(block, None)
         if output_shape.difference(block.code, printed):
             self.stale[block] = printed
-        return block not in self.stale
+        # No output matches an empty block, so repeating its command would not help.
+        return block not in self.stale or not block.code.strip()
 
     def failure(self) -> str | None:
         reasons = (

@@ -179,6 +179,19 @@ class OutputTests(ToolTest):
             self.assertIsNotNone(output_shape.difference("Name Size\na 1", printed), printed)
         self.assertIsNotNone(output_shape.difference("…", "anything"))
 
+    def test_a_page_may_omit_the_notices_of_a_waiting_request(self) -> None:
+        notice = "volume put: waiting for the leader; at most 27 s more"
+        self.assertIsNone(output_shape.difference("a\nb", f"{notice}\n{notice}\na\n{notice}\nb\n{notice}"))
+        self.assertIsNone(output_shape.difference(f"{notice}\na", f"{notice}\na"))
+        self.assertIsNotNone(output_shape.difference(f"{notice}\na", "a"))
+        self.assertIsNotNone(output_shape.difference("a", "warning: no leader\na"))
+
+    def test_the_empty_output_of_a_repeated_block_is_filled_at_once(self) -> None:
+        page = "<!-- repeat -->\n```sh\nprintf x >>count; cat count\n```\n```text\n```\n"
+        self.run_page(1, "the page shows no text", page)
+        self.run_page(0, "all blocks ran", page, "--update")
+        self.assertEqual((self.root / "docs/start.md").read_text(), page.replace("```text\n", "```text\nx\n"))
+
     def test_stale_output_fails_until_it_is_updated(self) -> None:
         page = '```sh\ntest -t 1\nprintf "1%%\\rwrote $PWD/f\\n"; echo late >&2\n```\nIt prints:\n```text\nread\n```\n'
         self.run_page(1, "the output at line 6 differs", page)
