@@ -15,6 +15,8 @@ from atoll._runtime.spawned import SpawnedCalls
 from atoll._serving.scheduler import Scheduler
 from atoll.exception import InvalidError, UnsupportedError
 
+MODAL_WARNINGS = ["AsyncUsageWarning", "InternalAPIWarning", "ServerWarning"]
+
 
 def utc(text):
     return datetime.fromisoformat(f"{text}+00:00")
@@ -144,6 +146,12 @@ def test_rarer_names_are_refused_when_used(source):
         exec(source)
 
 
-def test_modals_warnings_can_be_filtered():
-    with warnings.catch_warnings():
-        warnings.filterwarnings("ignore", category=atoll.exception.AsyncUsageWarning)
+@pytest.mark.parametrize("ignored", MODAL_WARNINGS)
+def test_modals_warnings_can_be_filtered(ignored):
+    names = [*MODAL_WARNINGS, "StaleDataWarning"]
+    with warnings.catch_warnings(record=True) as shown:
+        warnings.simplefilter("always")
+        warnings.filterwarnings("ignore", category=getattr(atoll.exception, ignored))
+        for name in names:
+            warnings.warn(name, getattr(atoll.exception, name), stacklevel=1)
+    assert [each.category.__name__ for each in shown] == [name for name in names if name != ignored]
