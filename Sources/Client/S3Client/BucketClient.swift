@@ -84,7 +84,8 @@ package struct BucketClient: Sendable {
     /// What a listing would say of one object, for a caller who may not list. Nil if there is no such object.
     package func object(_ key: String) throws(BucketFailure) -> Object? {
         let headers: HTTPHeaders
-        do throws(BucketFailure) { headers = try connection.response(to: Call(method: .HEAD, key: key)).headers } catch {
+        let call = Call(method: .HEAD, key: key, acceptsGzip: isForeign)
+        do throws(BucketFailure) { headers = try connection.response(to: call).headers } catch {
             guard error.status == 404 else { throw error }
             return nil
         }

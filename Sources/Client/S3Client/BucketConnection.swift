@@ -19,6 +19,7 @@ final class BucketConnection: Sendable {
         var body: [UInt8] = []
         var responseLimit = 16 << 20
         /// Without this, Google Cloud Storage decompresses an object that is stored with `Content-Encoding: gzip`, and ignores `Range`.
+        /// It also returns a weak ETag, which no `If-Match` accepts.
         var acceptsGzip = false
     }
 

@@ -83,6 +83,8 @@ def _backend_options(bucket: CloudBucketMount, subject: str) -> dict[str, str]:
         "env_auth": "false",
         # Never create the bucket.
         "no_check_bucket": "true",
+        # Without it, GCS decompresses a gzip-encoded object and ignores Range, but still lists the compressed size.
+        "use_accept_encoding_gzip": "true",
     }
     if bucket.secret is None:
         return options
