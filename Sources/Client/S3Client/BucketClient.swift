@@ -61,7 +61,7 @@ package struct BucketClient: Sendable {
     /// Returns false if the key has other content. Atomic only on servers that support `If-None-Match`.
     package func create(_ bytes: [UInt8], at key: String) throws(BucketFailure) -> Bool {
         do throws(BucketFailure) {
-            if try !exists(key) { _ = try connection.send(Call(method: .PUT, key: key, headers: ["if-none-match": "*"], body: bytes)) }
+            if try head(key) == nil { _ = try connection.send(Call(method: .PUT, key: key, headers: ["if-none-match": "*"], body: bytes)) }
         } catch {
             if error.status == 501 { try put(bytes, to: key) } else if error.status != 412 { throw error }
         }
@@ -83,12 +83,7 @@ package struct BucketClient: Sendable {
 
     /// What a listing would say of one object, for a caller who may not list. Nil if there is no such object.
     package func object(_ key: String) throws(BucketFailure) -> Object? {
-        let headers: HTTPHeaders
-        let call = Call(method: .HEAD, key: key, acceptsGzip: isForeign)
-        do throws(BucketFailure) { headers = try connection.response(to: call).headers } catch {
-            guard error.status == 404 else { throw error }
-            return nil
-        }
+        guard let headers = try head(key) else { return nil }
         let length = headers.first(name: "x-goog-stored-content-length") ?? headers.first(name: "content-length")
         guard let size = length.flatMap({ UInt64($0) }) else {
             throw BucketFailure("\(address.origin) did not return the object's size")
@@ -97,7 +92,14 @@ package struct BucketClient: Sendable {
         return Object(key: key, size: size, etag: headers.first(name: "etag"), modified: modified)
     }
 
-    private func exists(_ key: String) throws(BucketFailure) -> Bool { try sendUnlessMissing(Call(method: .HEAD, key: key)) != nil }
+    /// Nil if there is no such object.
+    private func head(_ key: String) throws(BucketFailure) -> HTTPHeaders? {
+        do throws(BucketFailure) { return try connection.response(to: Call(method: .HEAD, key: key, acceptsGzip: isForeign)).headers } catch
+        {
+            guard error.status == 404 else { throw error }
+            return nil
+        }
+    }
 
     /// Returns false if there is no such source.
     package func copy(_ source: String, to key: String) throws(BucketFailure) -> Bool {
@@ -106,6 +108,22 @@ package struct BucketClient: Sendable {
     }
 
     package func delete(_ key: String) throws(BucketFailure) { _ = try sendUnlessMissing(Call(method: .DELETE, key: key)) }
+
+    /// Deletes an object by its version id, which leaves no delete marker in a versioned bucket. That takes `s3:DeleteObjectVersion`,
+    /// and Object Lock forbids it, so it falls back to `delete`. Returns false if that has left a delete marker.
+    package func erase(_ key: String) throws(BucketFailure) -> Bool {
+        guard let headers = try head(key) else { return true }
+        if let version = headers.first(name: "x-amz-version-id") {
+            do throws(BucketFailure) {
+                _ = try connection.send(Call(method: .DELETE, key: key, query: [("versionId", version)]))
+                // An upload that was retried has several versions.
+                if try head(key) == nil { return true }
+            } catch {
+                if error.isTransient { throw error }
+            }
+        }
+        return try connection.response(to: Call(method: .DELETE, key: key)).headers.first(name: "x-amz-delete-marker") != "true"
+    }
 
     /// In key order. Stops after the page that reaches `limit`.
     package func list(prefix: String, limit: Int = .max, escapesKeys: Bool = false) throws(BucketFailure) -> [(key: String, size: UInt64)] {
@@ -145,10 +163,10 @@ package struct BucketClient: Sendable {
         return (objects, next)
     }
 
-    /// A 404 for a missing bucket, or from a proxy, says nothing about the object. The response to HEAD has no code.
+    /// A 404 for a missing bucket, or from a proxy, says nothing about the object.
     private func sendUnlessMissing(_ call: Call) throws(BucketFailure) -> ByteBuffer? {
         do throws(BucketFailure) { return try connection.send(call) } catch {
-            guard error.code == "NoSuchKey" || (call.method == .HEAD && error.status == 404) else { throw error }
+            guard error.code == "NoSuchKey" else { throw error }
             return nil
         }
     }

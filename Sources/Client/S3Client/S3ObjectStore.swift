@@ -28,6 +28,8 @@ package struct S3ObjectStore: ObjectStore {
 
     package func delete(_ key: String) throws(StorageError) { try call("delete in") { try client.delete(key) } }
 
+    package func erase(_ key: String) throws(StorageError) -> Bool { try call("delete in") { try client.erase(key) } }
+
     package func list(prefix: String) throws(StorageError) -> [StoredObject] {
         try call("list") { try client.list(prefix: prefix).map { StoredObject(key: $0.key, size: $0.size) } }
     }

@@ -6,29 +6,10 @@ import Primitives
 
 /// Names what is unsafe in a real deployment (docs/guides/security.md). Of a local cluster, it checks only the audit logs, the CA and keys in use.
 struct SecurityExamination {
-    /// The lines of a node's `/metrics`.
-    private struct Metrics: Sendable {
-        let node: ClusterFile.Node
-        let lines: [String]
-
-        func value(_ series: String) -> Double? {
-            lines.first { $0.hasPrefix(series + " ") }.flatMap { Double($0.dropFirst(series.count + 1)) }
-        }
-
-        /// The value of the metric's only label, and its own.
-        func labelled(_ name: String) -> (label: String, value: Double?)? {
-            guard let fields = lines.first(where: { $0.hasPrefix(name + "{") })?.split(separator: "\""), fields.count == 3 else {
-                return nil
-            }
-            return (String(fields[1]), Double(fields[2].dropFirst(2)))
-        }
-    }
-
     let cluster: ClusterNodes
 
     func findings() async -> [Finding] {
-        let answers = await cluster.ask(within: .seconds(10)) { try await $0.metrics().split(separator: "\n").map(String.init) }
-        let all = answers.map { Metrics(node: $0.node, lines: $0.answer) }
+        let all = await NodeMetrics.collect(cluster)
         let everywhere = all.flatMap(audit) + trust(all) + keys(all) + all.flatMap(conversion)
         guard cluster.local == nil else { return everywhere }
         let older = all.filter { $0.value("atoll_audit_failing") == nil }
@@ -37,7 +18,7 @@ struct SecurityExamination {
         return found.isEmpty && !all.isEmpty ? [Finding(.good, "security", "no unsafe setting on \(all.count) nodes")] : found
     }
 
-    private func listeners(_ metrics: Metrics) -> [Finding] {
+    private func listeners(_ metrics: NodeMetrics) -> [Finding] {
         let name = metrics.node.name
         func isPlain(_ listener: String) -> Bool { metrics.value("atoll_plain_listener{listener=\"\(listener)\"}") == 1 }
         var found: [Finding] = []
@@ -61,7 +42,7 @@ struct SecurityExamination {
         return found
     }
 
-    private func bucket(_ metrics: Metrics) -> [Finding] {
+    private func bucket(_ metrics: NodeMetrics) -> [Finding] {
         guard metrics.value("atoll_object_store_unencrypted_bytes") != nil else { return [] }
         let subject = "bucket of \(metrics.node.name)"
         var found: [Finding] = []
@@ -74,7 +55,7 @@ struct SecurityExamination {
         return found
     }
 
-    private func conversion(_ metrics: Metrics) -> [Finding] {
+    private func conversion(_ metrics: NodeMetrics) -> [Finding] {
         guard metrics.labelled("atoll_object_store_key_confirmed") != nil,
             let bytes = metrics.value("atoll_object_store_unencrypted_bytes"), bytes > 0
         else { return [] }
@@ -83,7 +64,7 @@ struct SecurityExamination {
     }
 
     /// A node can adopt the packs of another in its region only with that node's key.
-    private func keys(_ all: [Metrics]) -> [Finding] {
+    private func keys(_ all: [NodeMetrics]) -> [Finding] {
         var found: [Finding] = []
         for region in cluster.regions {
             let nodes = all.filter { $0.node.region == region && $0.value("atoll_object_store_failing") != nil }
@@ -105,7 +86,7 @@ struct SecurityExamination {
         return found
     }
 
-    private func audit(_ metrics: Metrics) -> [Finding] {
+    private func audit(_ metrics: NodeMetrics) -> [Finding] {
         let subject = "audit log of \(metrics.node.name)"
         if metrics.value("atoll_audit_failing") == 1 {
             return [Finding(.wrong, subject, "cannot be written; the node's log has the cause, and the events")]
@@ -114,7 +95,7 @@ struct SecurityExamination {
         return [Finding(.doubtful, subject, "lacks \(UInt64(lost)) events since the node started; the node's log has them")]
     }
 
-    private func trust(_ all: [Metrics]) -> [Finding] {
+    private func trust(_ all: [NodeMetrics]) -> [Finding] {
         let unusable = all.filter { $0.value("atoll_certificate_reload_failing") == 1 }.map {
             Finding(
                 .doubtful, "tls_dir of \($0.node.name)", "the node cannot use these files; see its log, and correct them before a restart")

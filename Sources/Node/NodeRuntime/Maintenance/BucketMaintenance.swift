@@ -125,6 +125,7 @@ final class BucketMaintenance: Sendable {
             metric("backlog_bytes", "Bytes of packs that are not uploaded yet.", usage.backlogBytes),
             metric("backlog_limit_bytes", "The backlog at which writes stop.", usage.backlogLimit),
             metric("pending_deletions", "Objects that are waiting to be deleted.", usage.pendingDeletions),
+            metric("retained_claims", "Deleted claims in a row that left a delete marker in a versioned bucket.", usage.retainedClaims),
             metric("uploaded_bytes_total", "Bytes uploaded.", usage.uploadedBytes),
             metric("downloaded_bytes_total", "Bytes fetched by cold reads and compaction.", usage.downloadedBytes),
             metric("adopted_packs_total", "Packs taken over from removed nodes or after a crash.", usage.adoptedPacks),

@@ -30,6 +30,8 @@ struct EncryptedObjectStore: ObjectStore {
 
     func delete(_ key: String) throws(StorageError) { try base.delete(key) }
 
+    func erase(_ key: String) throws(StorageError) -> Bool { try base.erase(key) }
+
     func list(prefix: String) throws(StorageError) -> [StoredObject] {
         try base.list(prefix: prefix).map {
             RemotePack.keyID(inName: $0.key) == nil ? $0 : StoredObject(key: $0.key, size: Envelope.plainSize($0.size))

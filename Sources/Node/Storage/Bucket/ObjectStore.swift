@@ -16,8 +16,18 @@ package protocol ObjectStore: Sendable {
     func copy(_ source: String, to key: String) throws(StorageError) -> Bool
     /// Idempotent.
     func delete(_ key: String) throws(StorageError)
+    /// As `delete`, but a versioned bucket keeps no trace of the object if it allows that. Returns false if it keeps a delete marker.
+    func erase(_ key: String) throws(StorageError) -> Bool
     /// All objects with the prefix, in key order.
     func list(prefix: String) throws(StorageError) -> [StoredObject]
+}
+
+extension ObjectStore {
+    /// For a store without versions.
+    package func erase(_ key: String) throws(StorageError) -> Bool {
+        try delete(key)
+        return true
+    }
 }
 
 package struct StoredObject: Hashable, Sendable {
@@ -84,6 +94,8 @@ package struct BucketStatistics: Hashable, Sendable {
     package var uploadedBytes: UInt64 = 0
     package var downloadedBytes: UInt64 = 0
     package var adoptedPacks: UInt64 = 0
+    /// How many of the latest deletions of claims, in a row, have left a delete marker in a versioned bucket.
+    package var retainedClaims = 0
     /// The error of the last upload and of the last cold read; nil after a success.
     package var uploadFailure: StorageError?
     package var readFailure: StorageError?

@@ -84,8 +84,10 @@ final class PrefixClaim: @unchecked Sendable {
         markers = try check(store)
         completed = current.generation
         // The next claim deletes what is left. Oldest first, so that `takeOver` names the newest until the end.
+        // Every check would have to scan past the delete markers that plain deletions leave in a versioned bucket.
         for marker in markers where marker != current {
-            guard (try? options.store.delete(marker.key(in: options.prefix))) != nil else { break }
+            guard let isErased = try? options.store.erase(marker.key(in: options.prefix)) else { break }
+            store.bucket?.count { $0.retainedClaims = isErased ? 0 : $0.retainedClaims + 1 }
         }
     }
 
