@@ -18,6 +18,7 @@ x-node: &node
     setup: {condition: service_completed_successfully}
   restart: unless-stopped
   stop_grace_period: 30s
+  sysctls: [net.ipv4.tcp_slow_start_after_idle=0]
   ulimits:
     nofile: 65536
   healthcheck:

@@ -32,7 +32,7 @@ extension LiveNode {
         out.append(gauge("files", "Files and directories in this node's replicas and sessions.", files))
         out.append(gauge("files_limit", "The value of atoll_files at which the node refuses to create more; 0 for no limit.", fileLimit))
         if let value = sample.value { out += storage(value) + value.bucket }
-        out += process()
+        out += process() + tcp()
         out += await loop.read { $0.health }.metrics
         out += latencies.metrics + heldChunks.metrics
         out += links()
@@ -63,6 +63,14 @@ extension LiveNode {
             gauge("uptime_seconds", "Time since the node started.", uptime.components.seconds),
             gauge("disk_full", "1 while the write-ahead log waits for free space.", isFull),
         ]
+    }
+
+    /// Empty if peers reach this node over loopback, where a round trip costs nothing.
+    private func tcp() -> [NodeStatus.Metric] {
+        guard !NodeConfig.isLoopback(config.advertisedHost(for: config.listen.peerHost)), let restarts = TCPSettings.restartsSlowStart
+        else { return [] }
+        let value: Int = restarts ? 1 : 0
+        return [gauge("tcp_restarts_slow_start", "1 if the kernel restarts TCP slow start on a connection that was idle.", value)]
     }
 
     private func core(_ counters: Counters) -> [NodeStatus.Metric] {

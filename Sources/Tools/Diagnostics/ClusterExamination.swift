@@ -30,9 +30,21 @@ struct ClusterExamination {
         }
         let history = await HistoryExamination(cluster: cluster, nodes: reports.map { $0.node }).findings()
         let groups = await GroupExamination(cluster: cluster, rows: rows, uncompared: comparison.finding(rows)).findings()
+        let slowStart: [Finding] = await slowStartFindings()
         return faults + states(rows) + (await members(rows)) + groups + versions(reports.map { ($0.node.name, $0.answer.version) })
             + certificates + history
-            + (await links(isWhole: reports.count == cluster.nodes.count))
+            + (await links(isWhole: reports.count == cluster.nodes.count)) + slowStart
+    }
+
+    /// Only round trips between regions are long enough for a restart of slow start to matter.
+    private func slowStartFindings() async -> [Finding] {
+        guard Set(cluster.nodes.map(\.region)).count > 1 else { return [] }
+        let affected = await NodeMetrics.collect(cluster).filter { $0.value("atoll_tcp_restarts_slow_start") == 1 }
+        let cause = "after a pause, transfers to other regions take several extra round trips, because TCP restarts slow start"
+        let remedy = "set the sysctl net.ipv4.tcp_slow_start_after_idle to 0"
+        let grade: Finding.Grade = cluster.local == nil ? .doubtful : .note
+        let place: String = cluster.local == nil ? "on its host, or in its pod or container" : "in its region's network namespace"
+        return affected.map { Finding(grade, "TCP of \($0.node.name)", "\(cause); \(remedy) \(place)") }
     }
 
     /// Links that somebody has broken with `atoll fault`.
