@@ -12,10 +12,13 @@ import yaml
 from clusters import wait_for
 from deployments import atoll
 from pods import CHART, Release, helm_template
-from sandboxes import PROGRAM, ROOT, USER, Host, Network, image_entrypoint, run, tool
+from sandboxes import PROGRAM, ROOT, USER, Host, Network, image_entrypoint, run, tool, url_host
 
 ANY_CLUSTER = {"cluster": {"id": "0" * 22}}
 CSI_CHART = CHART.with_name("atoll-csi")
+IPV6 = {"listen": {"host": "::"}}
+ROLE = "arn:aws:iam::1:role/atoll"
+WITH_ROLE = {"serviceAccount": {"annotations": {"eks.amazonaws.com/role-arn": ROLE}}}
 ANY_ENDPOINT = {"endpoint": "https://atoll.storage.svc:7443"}
 
 
@@ -76,7 +79,8 @@ def test_chart_passes_lint_and_the_kubernetes_schemas(tmp_path):
         "podAnnotations": {"a": "b"},
         "zoneLookup": False,
     }
-    for values, objects in [({}, 12), (optional, 9)]:
+    cloud = {**WITH_ROLE, "config": IPV6, "service": {"ipFamilies": ["IPv6", "IPv4"]}, "env": {"A": "1"}, "sysctls": {"a.b": 0}}
+    for values, objects in [({}, 12), (optional, 9), (cloud, 12)]:
         (tmp_path / "chart.yaml").write_text(helm_template("atoll", {**ANY_CLUSTER, **values}).stdout)
         assert tool("kubernetes-validate", "--strict", tmp_path / "chart.yaml").stdout.count("passed") == objects
 
@@ -91,6 +95,11 @@ def test_chart_passes_lint_and_the_kubernetes_schemas(tmp_path):
         ({"founders": [{"region": "other", "host": "elsewhere"}]}, "belongs to the founder elsewhere"),
         ({"replicas": 4, "nodeIds": {"atoll-1": 4}}, "two pods have node id 4"),
         ({"config": {"data_dir": "/data"}}, "config.data_dir is set by the chart"),
+        ({"config": {"listen": {"https": 443}}}, "config.listen.https is set by the chart"),
+        ({"config": {"listen": {"host": "::1"}}}, "/config/listen/host"),
+        ({"service": {"ipFamilies": ["IPv4", "IPv6"]}}, "listen only on IPv4"),
+        ({"serviceAccount": {"name": "mine", "annotations": {"a": "b"}}}, "cannot annotate"),
+        ({"env": {"POD_NAME": "a"}}, "env.POD_NAME is set by the chart"),
     ],
 )
 def test_chart_refuses_wrong_values(values, message):
@@ -108,6 +117,46 @@ def test_chart_passes_the_memory_limit_or_else_the_request(resources, source):
 
 def test_chart_needs_no_cluster_role_without_the_zone_lookup():
     assert "ClusterRole" not in helm_template("atoll", {**ANY_CLUSTER, "zoneLookup": False}).stdout
+
+
+def chart_objects(values):
+    rendered = helm_template("atoll", {**ANY_CLUSTER, **values}).stdout
+    return {(item["kind"], item["metadata"]["name"]): item for item in yaml.safe_load_all(rendered)}
+
+
+def node_pod(values):
+    return chart_objects(values)["StatefulSet", "atoll"]["spec"]["template"]
+
+
+@pytest.mark.parametrize(("families", "policy"), [(["IPv6"], "SingleStack"), (["IPv4", "IPv6"], "RequireDualStack")])
+def test_chart_gives_the_service_its_address_families(families, policy):
+    service = chart_objects({"config": IPV6, "service": {"ipFamilies": families}})["Service", "atoll"]["spec"]
+    assert (service["ipFamilies"], service["ipFamilyPolicy"]) == (families, policy)
+
+
+def test_chart_restarts_the_nodes_for_a_new_role():
+    assert node_pod(WITH_ROLE)["spec"] == node_pod({})["spec"]
+    assert node_pod(WITH_ROLE)["metadata"] != node_pod({})["metadata"]
+
+
+def test_chart_uses_an_existing_service_account():
+    objects = chart_objects({"serviceAccount": {"name": "mine"}})
+    assert [name for kind, name in objects if kind == "ServiceAccount"] == ["atoll-updater"]
+    assert objects["StatefulSet", "atoll"]["spec"]["template"]["spec"]["serviceAccountName"] == "mine"
+    assert objects["ClusterRoleBinding", "atoll:storage:atoll:zone"]["subjects"][0]["name"] == "mine"
+
+
+def test_chart_sets_sysctls_only_on_request_and_only_for_the_nodes():
+    sysctls = {"net.core.somaxconn": 4_000_000, "net.ipv4.tcp_rmem": "1 2 3", "net.ipv4.tcp_slow_start_after_idle": 0}
+    security = node_pod({"sysctls": sysctls})["spec"]["securityContext"]
+    assert security.pop("sysctls") == [{"name": name, "value": str(value)} for name, value in sysctls.items()]
+    assert security == node_pod({})["spec"]["securityContext"]
+    assert "sysctls" not in json.dumps(chart_objects({"sysctls": sysctls})["Deployment", "atoll-updater"])
+
+
+def test_chart_accepts_the_reused_values_of_an_earlier_version():
+    missing = {"serviceAccount": None, "env": None, "sysctls": None, "service": {"ipFamilies": None}}
+    assert node_pod(missing) == node_pod({})
 
 
 def csi_template(values, **options):
@@ -326,3 +375,38 @@ def test_chart_adds_a_region_to_a_single_pod(network):
     operator.issue(second, "eu-0=100")
     first.wait_until_ready(first.start_pod(0), second.start_pod(0))
     assert "eu-100" in operator.cli(founders[0]["host"], "node", "list").stdout
+
+
+@pytest.mark.timeout(600)
+@pytest.mark.parametrize("families", [["IPv6"], ["IPv4", "IPv6"]], ids=["IPv6", "dual-stack"])
+def test_chart_runs_on_ipv6(network, families):
+    network.families = families
+    operator = Operator(network)
+    release = Release(network, "atoll", {**operator.values, "config": IPV6})
+    operator.issue(release, "atoll-0=1", "atoll-1=2", "atoll-2=3")
+    pods = [release.start_pod(ordinal) for ordinal in range(3)]
+    release.wait_until_ready(*pods)
+    network.publish(pods[0].addresses[-1], "atoll.storage.svc")
+    operator.wait_until_healthy("atoll.storage.svc", 3)
+    operator.cli("atoll.storage.svc", "volume", "create", "data")
+    operator.cli("atoll.storage.svc", "volume", "put", "data", "-", "/file", input="x" * 100_000)
+    assert operator.read(f"atoll-2.{release.domain}", "/file") == "x" * 100_000
+    for address in pods[1].addresses:
+        assert "<Error>" in operator.host.run(["curl", "--insecure", f"https://{url_host(address)}:7490/"]).stdout
+
+
+def test_chart_gives_the_nodes_the_role_of_their_service_account(network):
+    network.families = ["IPv6"]
+    operator, cloud = Operator(network), Host(network, "cloud")
+    mock = Path(__file__).with_name("role_bucket.py")
+    cloud.start(["python3", "/mock/server.py", ROLE, "identity"], mounts=[(mock, "/mock/server.py", True)], user=0)
+    cloud.wait_until_succeeds(["curl", "--fail", "http://cloud:9000"])
+    config = {**IPV6, "object_store": {"url": "s3://bucket", "endpoint": "http://cloud:9000", "upload_after_s": 1}}
+    values = {"replicas": 1, "founderCount": 1, "config": config, "env": {"AWS_ENDPOINT_URL_STS": "http://cloud:9000"}, **WITH_ROLE}
+    release = Release(network, "atoll", {**operator.values, **values})
+    release.set_role_token("identity")
+    operator.issue(release, "atoll-0=1")
+    release.wait_until_ready(release.start_pod(0))
+    operator.cli(f"atoll-0.{release.domain}", "volume", "create", "data")
+    operator.cli(f"atoll-0.{release.domain}", "volume", "put", "data", "-", "/file", input="x" * 100_000)
+    wait_for(lambda: re.search(r"^ROLE /bucket/.*\.pack$", cloud.log, re.MULTILINE))

@@ -5,9 +5,10 @@ import os
 
 import yaml
 
-from sandboxes import ROOT, USER, Host, image_entrypoint, tool
+from sandboxes import ROOT, USER, Host, image_entrypoint, tool, url_host
 
 CHART = ROOT / "deploy/helm/atoll"
+ROLE_MOUNT = "/eks/serviceaccount"
 
 
 def helm_template(release, values, chart=CHART, **options):
@@ -47,6 +48,8 @@ class Release:
         stateful_set = objects["StatefulSet", self.name]["spec"]
         self.template = stateful_set["template"]
         self.spec = self.template["spec"]
+        account = objects.get(("ServiceAccount", self.spec.get("serviceAccountName")), {"metadata": {}})
+        self.role = account["metadata"].get("annotations", {}).get("eks.amazonaws.com/role-arn")
         self.volumes = {volume["name"]: volume for volume in self.spec["volumes"]}
         self.claim = stateful_set["volumeClaimTemplates"][0]["metadata"]["name"]
         self.domain = f"{stateful_set['serviceName']}.storage.svc.cluster.local"
@@ -56,6 +59,9 @@ class Release:
     def set_secret(self, source):
         files = {path.name: path.read_text() for path in source.iterdir()}
         project(self.directory / "secret", files, self.volumes["secret"]["secret"]["defaultMode"])
+
+    def set_role_token(self, token):
+        project(self.directory / "role", {"token": token}, 0o640)
 
     def start_pod(self, ordinal):
         pod = f"{self.name}-{ordinal}"
@@ -70,7 +76,13 @@ class Release:
                 assert container["env"][0] == {"name": "POD_NAME", "valueFrom": {"fieldRef": {"fieldPath": "metadata.name"}}}
                 words = [*container.get("command", image_entrypoint()), *container.get("args", [])]
                 mounts = [(sources[mount["name"]], mount["mountPath"], mount.get("readOnly")) for mount in container["volumeMounts"]]
-                launch([word.replace("$(POD_NAME)", pod) for word in words], mounts=mounts, user=self.spec["securityContext"]["runAsUser"])
+                variables = {variable["name"]: variable["value"] for variable in container["env"] if "value" in variable}
+                if self.role:
+                    # What the pod identity webhook of EKS adds to every container.
+                    mounts.append((self.directory / "role", ROLE_MOUNT, True))
+                    variables |= {"AWS_ROLE_ARN": self.role, "AWS_WEB_IDENTITY_TOKEN_FILE": f"{ROLE_MOUNT}/token"}
+                user = self.spec["securityContext"]["runAsUser"]
+                launch([word.replace("$(POD_NAME)", pod) for word in words], mounts=mounts, variables=variables, user=user)
         return host
 
     def wait_until_ready(self, *hosts):
@@ -79,6 +91,6 @@ class Release:
         for host in hosts:
             for probe in ["startupProbe", "livenessProbe", "readinessProbe"]:
                 request = node[probe]["httpGet"]
-                url = f"{request['scheme']}://{host.address}:{ports[request['port']]}{request['path']}"
+                url = f"{request['scheme']}://{url_host(host.address)}:{ports[request['port']]}{request['path']}"
                 # The kubelet does not verify certificates either.
                 host.wait_until_succeeds(["curl", "--fail", "--insecure", "--max-time", "20", url])

@@ -24,6 +24,10 @@ def run(*command, check=True, **options):
     return result
 
 
+def url_host(address):
+    return f"[{address}]" if ":" in address else address
+
+
 def tool(name, *arguments, **options):
     """Runs a program that Tests/OperatorTests/container-tools.sh has installed."""
     directory = os.environ.get("CONTAINER_TOOLS")
@@ -68,6 +72,8 @@ class Network:
 
     def __init__(self, directory):
         self.directory = directory
+        # The address families of new hosts. The first is the primary one, which names resolve to.
+        self.families = ["IPv4"]
         self.switch = Namespace()
         self.switch.ip("link add name switch type bridge", "link set switch up")
         self.numbers = itertools.count(1)
@@ -94,7 +100,8 @@ class Host:
 
     def __init__(self, network, *names):
         number = next(network.numbers)
-        self.network, self.address = network, f"192.0.2.{number}"
+        self.addresses = [{"IPv4": f"192.0.2.{number}", "IPv6": f"2001:db8::{number}"}[family] for family in network.families]
+        self.network, self.address = network, self.addresses[0]
         self.namespace, self.processes = Namespace(), []
         self.log_file = network.directory / f"host-{number}.log"
         self.log_file.touch()
@@ -103,7 +110,9 @@ class Host:
             f"link add name port{number} type veth peer name eth0 netns {self.namespace.holder.pid}",
             f"link set port{number} master switch up",
         )
-        self.namespace.ip(f"address add {self.address}/24 dev eth0", "link set eth0 up")
+        for address in self.addresses:
+            self.namespace.ip(f"address add {address}/64 dev eth0 nodad" if ":" in address else f"address add {address}/24 dev eth0")
+        self.namespace.ip("link set eth0 up")
         network.publish(self.address, *names)
 
     @property

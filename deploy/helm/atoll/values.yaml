@@ -43,6 +43,8 @@ storage:
 
 # More keys of node.yaml (docs/reference/configuration.md).
 config:
+  # For an IPv6 or dual-stack cluster. "::" listens on both families, and the default only on IPv4.
+  # listen: {host: "::"}
   # Cloud machines can be paused or live-migrated, which makes lease reads unsafe.
   lease_reads: false
   limits:
@@ -50,12 +52,27 @@ config:
   # The S3 API. Set it to null to turn it off.
   s3: {port: 7490, tls: true}
   # File content in a bucket. Add the files object-store.credentials and object-store.key (32 random bytes) to the Secret.
+  # With a role (see serviceAccount), omit the credentials.
   # object_store:
   #   url: s3://BUCKET/PREFIX
   #   region: eu-central-1
   #   credentials_file: /run/atoll/object-store.credentials
   #   key_file: /run/atoll/object-store.key
   #   cache_bytes: 53687091200
+
+# The nodes' identity, for a cloud role that may use the bucket. Set one of the two.
+serviceAccount:
+  # An existing ServiceAccount to use.
+  name: ""
+  # For the chart's own, RELEASE-nodes. For IRSA: {eks.amazonaws.com/role-arn: "arn:aws:iam::ACCOUNT:role/NAME"}
+  annotations: {}
+
+# More environment variables of the nodes, such as HTTPS_PROXY or AWS_ENDPOINT_URL_STS.
+env: {}
+
+# Kernel settings of the nodes' pods. With several regions, set {net.ipv4.tcp_slow_start_after_idle: 0}.
+# Before Kubernetes 1.37, the kubelet must allow that one with --allowed-unsafe-sysctls, or it rejects the pods.
+sysctls: {}
 
 # The default file limit follows the memory limit, or else the request.
 resources:
@@ -67,6 +84,8 @@ service:
   # A session exists on one node. Some load balancers accept only None.
   sessionAffinity: ClientIP
   annotations: {}
+  # Such as [IPv4, IPv6]. Defaults to the Kubernetes cluster's primary family. The first cannot change later.
+  ipFamilies: []
 
 # ScheduleAnyway prefers an even spread over zones. DoNotSchedule requires it, and needs machines that have a zone label.
 zoneSpread: ScheduleAnyway

@@ -68,3 +68,12 @@ tolerations: {{- toYaml .Values.tolerations | nindent 2 }}
 {{- define "atoll.zoneLookup" -}}
 {{ if ne (toString .Values.zoneLookup) "false" }}true{{ end }}
 {{- end }}
+
+{{/* The ServiceAccount of the nodes' pods. Empty if they use the namespace's default one. */}}
+{{- define "atoll.serviceAccount" -}}
+{{- if (.Values.serviceAccount).name }}
+  {{- .Values.serviceAccount.name }}
+{{- else if or (include "atoll.zoneLookup" .) (.Values.serviceAccount).annotations }}
+  {{- .Release.Name }}-nodes
+{{- end }}
+{{- end }}

@@ -30,6 +30,15 @@
 {{- get $root.Values.nodeIds (printf "%s-%d" $root.Release.Name (last .)) | default $regular | int }}
 {{- end }}
 
+{{/* The address on which the nodes listen. The probes, the Services and the scripts rely on the other keys of `listen`. */}}
+{{- define "atoll.listenHost" -}}
+{{- $listen := .Values.config.listen | default dict }}
+{{- range $key, $_ := omit $listen "host" }}
+  {{- fail (printf "config.listen.%s is set by the chart; remove it" $key) }}
+{{- end }}
+{{- $listen.host | default "0.0.0.0" }}
+{{- end }}
+
 {{/* The node.yaml of a pod. Takes the same list. */}}
 {{- define "atoll.nodeConfig" -}}
 {{- $root := first . }}
@@ -49,7 +58,7 @@
   "tls_dir" "/run/atoll"
   "gossip_key_file" "/run/atoll/gossip-keys"
   "admin_token_file" "/run/atoll/admin-token"
-  "listen" (dict "host" "0.0.0.0" "https" 7443 "http_host" "127.0.0.1")
+  "listen" (dict "host" (include "atoll.listenHost" $root) "https" 7443 "http_host" "127.0.0.1")
   "advertise_host" $host
   "seeds" $seeds
   "bootstrap" list }}
@@ -64,7 +73,7 @@
 {{- else if $values.newRegion }}
   {{- $_ := set $node "new_region" true }}
 {{- end }}
-{{- range $key, $value := $values.config }}
+{{- range $key, $value := omit $values.config "listen" }}
   {{- if hasKey $config $key }}
     {{- fail (printf "config.%s is set by the chart; remove it" $key) }}
   {{- end }}

@@ -26,6 +26,13 @@ metadata:
 spec:
   type: {{ .Values.service.type }}
   sessionAffinity: {{ .Values.service.sessionAffinity }}
+  {{- with .Values.service.ipFamilies }}
+  {{- if and (has "IPv6" .) (ne (include "atoll.listenHost" $) "::") }}
+    {{- fail "service.ipFamilies has IPv6, but the nodes listen only on IPv4; set config.listen.host to \"::\"" }}
+  {{- end }}
+  ipFamilyPolicy: {{ ternary "SingleStack" "RequireDualStack" (eq (len .) 1) }}
+  ipFamilies: {{ toJson . }}
+  {{- end }}
   selector: {{- include "atoll.selector" . | nindent 4 }}
   ports:
     - {name: https, port: 7443, protocol: TCP}

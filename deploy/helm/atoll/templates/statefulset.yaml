@@ -19,16 +19,25 @@ spec:
       annotations:
         {{- /* Restarts the pods when their configuration changes, but not when a pod is added or replaced. */}}
         checksum/config: {{ pick .Values "cluster" "config" "domain" | toJson | sha256sum | quote }}
+        {{- /* A pod receives its role only when it is created. */}}
+        {{- with (.Values.serviceAccount).annotations }}
+        checksum/service-account: {{ toJson . | sha256sum | quote }}
+        {{- end }}
         kubectl.kubernetes.io/default-container: node
         {{- with .Values.podAnnotations }}
         {{- toYaml . | nindent 8 }}
         {{- end }}
     spec:
-      {{- if include "atoll.zoneLookup" . }}
-      serviceAccountName: {{ .Release.Name }}-nodes
+      {{- with include "atoll.serviceAccount" . }}
+      serviceAccountName: {{ . | quote }}
       {{- end }}
       automountServiceAccountToken: false
-      {{- include "atoll.pod" . | nindent 6 }}
+      {{- $pod := include "atoll.pod" . | fromYaml }}
+      {{- range $name, $value := .Values.sysctls }}
+        {{- $sysctl := dict "name" $name "value" (kindIs "string" $value | ternary $value (int64 $value | toString)) }}
+        {{- $_ := set $pod.securityContext "sysctls" (append ($pod.securityContext.sysctls | default list) $sysctl) }}
+      {{- end }}
+      {{- toYaml $pod | nindent 6 }}
       topologySpreadConstraints:
         - topologyKey: topology.kubernetes.io/zone
           maxSkew: 1
@@ -78,6 +87,12 @@ spec:
             - name: ATOLL_MEMORY_BYTES
               valueFrom:
                 resourceFieldRef: {resource: {{ if ((.Values.resources).limits).memory }}limits{{ else }}requests{{ end }}.memory}
+            {{- range $name, $value := .Values.env }}
+            {{- if has $name (list "POD_NAME" "ATOLL_ZONE" "ATOLL_MEMORY_BYTES") }}
+              {{- fail (printf "env.%s is set by the chart; remove it" $name) }}
+            {{- end }}
+            - {name: {{ $name | quote }}, value: {{ $value | quote }}}
+            {{- end }}
           ports:
             - {name: peer, containerPort: 7400, protocol: TCP}
             - {name: gossip, containerPort: 7400, protocol: UDP}

@@ -1,12 +1,6 @@
 {{- if include "atoll.zoneLookup" . }}
 {{- $role := printf "atoll:%s:%s:zone" .Release.Namespace .Release.Name }}
-# Only the container find-zone receives this account's token.
-apiVersion: v1
-kind: ServiceAccount
-metadata:
-  name: {{ .Release.Name }}-nodes
-  labels: {{- include "atoll.labels" . | nindent 4 }}
----
+# Only the container find-zone receives a token for the Kubernetes API.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
@@ -22,5 +16,5 @@ metadata:
   labels: {{- include "atoll.labels" . | nindent 4 }}
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: {{ $role | quote }}}
 subjects:
-  - {kind: ServiceAccount, name: {{ .Release.Name }}-nodes, namespace: {{ .Release.Namespace | quote }}}
+  - {kind: ServiceAccount, name: {{ include "atoll.serviceAccount" . | quote }}, namespace: {{ .Release.Namespace | quote }}}
 {{- end }}
