@@ -117,8 +117,8 @@ def test_run_follows(cluster, released, tmp_path, tag):
         ("volume/data@:/data", "neither a version number nor a tag"),
         ("volume/data@1:/data:follow", "only a tag can be followed"),
         ("volume/data:/data:folow", "SOURCE:PATH:follow"),
-        ("nfs/share:/data:follow", "only a volume"),
-        ("nfs/share@hourly:/data:follow", "only a volume"),
+        ("nfs/share:/data:follow", "follow is for volumes"),
+        ("nfs/share@hourly:/data:follow", "follow is for volumes"),
     ],
 )
 def test_run_explains_a_wrong_mount(cluster, mount, reason):

@@ -34,10 +34,10 @@ extension MountRun {
     {
         var options = Self.sessionOptions(found.id.kind)
         options.version = try await connection.client.resolve(optional: settings.version(), in: found.id)
-        (options.readOnly, options.requireLocal) = (settings.readOnly, settings.requireLocal)
+        (options.readOnly, options.requireLocal) = (settings.spec.isReadOnly, settings.requireLocal)
         let cluster = try await connection.client.status()
         // Older nodes refuse the option.
-        if found.id.kind == .volume, settings.commitEvery != 0, cluster.supportsSilentCommits {
+        if found.id.kind == .volume, settings.spec.commitInterval != nil, cluster.supportsSilentCommits {
             options.silentCommitMessage = "recovered from a mount that stopped responding (\(name.prefix(400)))"
         }
         let nodes = RegionNodes(connection.client, region: cluster.region.name, endpoints: connection.endpoints)
@@ -52,7 +52,7 @@ extension MountRun {
             let near: RegionNodes.Node = nodes.node(opener.address)
             let left = try await leftBehind(found, options, nodes, near: near, connection)
             let node = left?.node ?? near
-            if settings.isExclusive {
+            if settings.spec.isOn(.exclusive) {
                 let acquired = try await acquire(found.id, on: node)
                 (claim, start, options.claim) = (acquired.claim, acquired.version, acquired.claim.number)
             }
@@ -83,11 +83,12 @@ extension MountRun {
 
     private func acquire(_ volume: FilesystemID, on node: RegionNodes.Node) async throws -> (claim: ExclusiveClaim, version: VersionID) {
         do throws(FileFailure) {
-            return try await ExclusiveClaim.acquire(volume, source: settings.name, as: name, takeOver: settings.takesOver, on: node)
+            return try await ExclusiveClaim.acquire(
+                volume, source: settings.name, as: name, takeOver: settings.spec.isOn(.takeOver), on: node)
         } catch {
             var failure = CommandFailure(error, "mount")
             failure.object = settings.source
-            if settings.takesOver, [.timedOut, .unavailable].contains(error.code) {
+            if settings.spec.isOn(.takeOver), [.timedOut, .unavailable].contains(error.code) {
                 failure.hint = "the former writer may be read-only already; repeat this command, and see `atoll status` if it fails again"
             }
             throw failure

@@ -101,15 +101,16 @@ package struct MountRun: Sendable {
         discardJournal.set { journal?.remove() }
         var options = FUSEMount.MountOptions(kind: found.id.kind, source: "\(found.id.kind.word)/\(found.label)")
         (options.region, options.home) = (endpoint.nodes.region, found.location)
-        options.readOnly = settings.readOnly || settings.at != nil
-        options.isPinned = settings.at != nil && !settings.follows && found.id.kind == .volume
-        options.localLocks = settings.volume.isOn(.localLocks)
-        options.refusesLocks = settings.volume.isOn(.refuseLocks)
-        (options.group, options.follows, options.usesPassthrough) = (settings.group, settings.follows, settings.usesPassthrough)
+        options.readOnly = settings.spec.isReadOnly
+        options.isPinned = settings.spec.isOn(.at) && found.id.kind == .volume
+        options.localLocks = settings.spec.isOn(.localLocks)
+        options.refusesLocks = settings.spec.isOn(.refuseLocks)
+        (options.follows, options.usesPassthrough) = (settings.spec.isOn(.follow), settings.spec.isOn(.passthrough))
+        options.group = settings.spec.number(.group).map { UInt32($0) }
         (options.allowsOthers, options.fuseOptions) = (geteuid() == 0, settings.fuseOptions)
         if let seconds = settings.attributeCache { options.attributeSeconds = seconds }
         options.cachesUntilReload = settings.attributeCache == nil
-        if let path = settings.subPath {
+        if let path = settings.spec.text(.subPath) {
             do { options.root = try await directory(path, endpoint) } catch {
                 await attachment.abort()
                 throw error
@@ -194,11 +195,11 @@ package struct MountRun: Sendable {
             tasks.append(Task { await watch.run() })
         }
         let reporter = FollowerReporter(volume: found.id, name: name, tag: tag, version: version, endpoint: endpoint, nodes: nodes)
-        if settings.follows {
-            let path = settings.subPath.flatMap { FilePath($0) }
+        if settings.spec.isOn(.follow) {
+            let path = settings.spec.text(.subPath).flatMap { FilePath($0) }
             let follower = Follower(
                 volume: found.id, tag: tag, subPath: path, files: files, endpoint: endpoint, nodes: nodes, reporter: reporter,
-                warmer: settings.warms ? files.warmer : nil)
+                warmer: settings.spec.isOn(.warm) ? files.warmer : nil)
             tasks.append(Task { [root = options.root] in await follower.run(from: version, root: root) })
         }
         return Served(
@@ -207,16 +208,16 @@ package struct MountRun: Sendable {
     }
 
     private func requireSupport(_ connection: Connection) async throws {
-        guard settings.volume.isOn(.reloadEvery), try await !connection.client.status().supportsLosslessReloads else { return }
+        guard settings.spec.isOn(.reloadEvery), try await !connection.client.status().supportsLosslessReloads else { return }
         throw CommandFailure(
             "mount", settings.source, "periodic reloads need feature level 20",
-            hint: "upgrade every node, or mount without \(settings.syntax.name(VolumeMountOptions.Name.reloadEvery.rawValue))")
+            hint: "upgrade every node, or mount without \(settings.syntax.name(.reloadEvery))")
     }
 
     /// Also checks that the node can be followed. A region that is cut off starts on the position that it knows, and catches up later.
     private func followedTag(_ found: FilesystemReport, _ connection: Connection) async throws -> VersionTag? {
-        guard settings.follows else { return nil }
-        if let name = settings.followedTag { return try await connection.client.tag(name, of: found.id, mayBeStale: true) }
+        guard settings.spec.isOn(.follow) else { return nil }
+        if let name = settings.spec.text(.follow) { return try await connection.client.tag(name, of: found.id, mayBeStale: true) }
         _ = try await connection.client.watch(found.id, tag: nil, after: .max - 1, wait: .zero)
         return nil
     }
@@ -238,16 +239,16 @@ package struct MountRun: Sendable {
     private func recorder(_ options: FUSEMount.MountOptions, of found: FilesystemReport) throws(MountFailure) -> MountRecorder? {
         guard let path = settings.record else { return nil }
         let source = MountRecorder.Source(
-            name: options.source, id: found.id.description, subPath: settings.subPath, home: found.region.name)
+            name: options.source, id: found.id.description, subPath: settings.spec.text(.subPath), home: found.region.name)
         return try MountRecorder(
             path: LocalFiles.absolute(path), source: source, region: options.region, machine: LocalUser.host,
-            commitPause: settings.volume.commitInterval)
+            commitPause: settings.spec.commitInterval)
     }
 
     private func end(_ served: Served) async throws {
         await served.over.ended { served.mount.files.hasWriters ? Self.farewell : .zero }
         for task in served.tasks { task.cancel() }
-        if settings.follows { await served.reporter.end() }
+        if settings.spec.isOn(.follow) { await served.reporter.end() }
         defer { served.attachment.holders?.shutdown() }
         // After the last commit, so that the logs include the last closes.
         defer { endLogs(served) }
@@ -264,11 +265,11 @@ package struct MountRun: Sendable {
     }
 
     private func background(_ files: MountedFiles, _ kind: FilesystemKind) -> [Task<Void, Never>] {
-        guard kind == .volume, !settings.readOnly, settings.at == nil else { return [] }
+        guard kind == .volume, !settings.spec.isReadOnly else { return [] }
         let reloads = PeriodicReload(files.commits)
         var tasks: [Task<Void, Never>] = []
-        if let interval = settings.volume.reloadInterval { tasks.append(Task { await reloads.run(every: interval) }) }
-        if let interval = settings.volume.commitInterval {
+        if let interval = settings.spec.reloadInterval { tasks.append(Task { await reloads.run(every: interval) }) }
+        if let interval = settings.spec.commitInterval {
             tasks.append(Task { await files.commits.commitInBackground(every: interval, reloads: reloads) })
         }
         return tasks

@@ -12,20 +12,7 @@ package struct MountSettings: Sendable {
     let target: ClientTarget
     let cache: MountCache
     let timeoutPolicy: SessionEndpoint.TimeoutPolicy
-    package var readOnly = false
-    /// A past version of a volume, such as `3`, `v3` or a tag.
-    package var at: String?
-    /// Whether the mount moves to each new version, or with `followedTag` to each version of that tag. It must be `readOnly`.
-    package var follows = false
-    package var followedTag: String?
-    /// Whether a follower copies each version into the disk cache before it moves.
-    package var warms = false
-    /// See `MountOptions.usesPassthrough`.
-    package var usesPassthrough = false
-    /// See `MountOptions.group`.
-    package var group: UInt32?
-    package var subPath: String?
-    package var volume = VolumeMountOptions()
+    let spec: MountSpec
     package var syntax = OptionSyntax.ofCaller
     /// Names the mount in commits, in the history of tags and in the list of followers.
     package var clientName: String?
@@ -42,22 +29,16 @@ package struct MountSettings: Sendable {
     /// See `MountOptions.fuseOptions`. Only `MountHelper` gives any.
     package var fuseOptions: [String] = []
 
-    package init(kind: FilesystemKind, name: String, target: ClientTarget, cache: MountCache, timeoutPolicy: SessionEndpoint.TimeoutPolicy)
-    {
-        self.kind = kind
-        self.name = name
-        self.target = target
-        self.cache = cache
-        self.timeoutPolicy = timeoutPolicy
+    package init(
+        kind: FilesystemKind, name: String, spec: MountSpec, target: ClientTarget, cache: MountCache,
+        timeoutPolicy: SessionEndpoint.TimeoutPolicy
+    ) {
+        (self.kind, self.name, self.spec) = (kind, name, spec)
+        (self.target, self.cache, self.timeoutPolicy) = (target, cache, timeoutPolicy)
     }
 
-    /// Whether the mount claims to be the volume's only writer, and whether it replaces one that has.
-    var isExclusive: Bool { volume.isOn(.exclusive) }
-    var takesOver: Bool { volume.isOn(.takeOver) }
-    /// Seconds between background commits; nil is 5, and 0 disables them.
-    var commitEvery: UInt64? { volume[.commitEvery] }
     var isFromHelper: Bool { !fuseOptions.isEmpty }
     var source: String { "\(kind.word)/\(name)" }
 
-    func version() throws -> VersionReference? { try at.map { try VersionText.reference($0, "mount") } }
+    func version() throws -> VersionReference? { try spec.text(.at).map { try VersionText.reference($0, "mount") } }
 }

@@ -9,8 +9,8 @@ package enum OptionSyntax: String, Sendable {
 
     package static var ofCaller: OptionSyntax { ProcessInfo.processInfo.environment[variable].flatMap(OptionSyntax.init) ?? .flags }
 
-    /// The name of the option whose flag is `flag`, given without dashes.
-    package func name(_ flag: String) -> String {
+    package func name(_ option: MountSpec.Option) -> String {
+        let flag = option == .at && self == .csi ? "version" : option.rawValue
         switch self {
         case .flags: return "--" + flag
         case .fstab: return flag
@@ -22,8 +22,8 @@ package enum OptionSyntax: String, Sendable {
     }
 
     /// What the user writes to turn these options on.
-    func enabling(_ options: [VolumeMountOptions.Name]) -> String {
-        let names = options.map { name($0.rawValue) }
+    func enabling(_ options: [MountSpec.Option]) -> String {
+        let names = options.map { name($0) }
         switch self {
         case .flags: return names.joined(separator: " ")
         case .fstab: return "-o " + names.joined(separator: ",")
@@ -37,9 +37,11 @@ package enum OptionSyntax: String, Sendable {
     /// Rewrites the flags in a piece of advice. Nodes advise flags, because they do not know who mounts.
     func translating(_ advice: String) -> String {
         var text = advice
-        let switches: [[VolumeMountOptions.Name]] = [[.exclusive, .takeOver], [.takeOver], [.exclusive], [.refuseLocks]]
+        let switches: [[MountSpec.Option]] = [[.exclusive, .takeOver], [.takeOver], [.exclusive], [.refuseLocks]]
         for options in switches { text = text.replacingOccurrences(of: OptionSyntax.flags.enabling(options), with: enabling(options)) }
-        for flag in ["sub-path", "follow"] { text = text.replacingOccurrences(of: "--" + flag, with: name(flag)) }
+        for option in [MountSpec.Option.subPath, .follow] {
+            text = text.replacingOccurrences(of: "--" + option.rawValue, with: name(option))
+        }
         return text
     }
 }

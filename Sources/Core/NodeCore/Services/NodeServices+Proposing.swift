@@ -45,7 +45,7 @@ extension NodeServices {
     mutating func makeStamp(_ group: GroupID) -> ClientStamp {
         let time = wallTime
         if proposers.needsClient(group, at: time) {
-            let client = ClientID(high: random(), low: random())
+            let client = ClientID(high: nextRandom(), low: nextRandom())
             // Without a replica the node cannot know the log's index, and claims to be new. That is safe: a client id is replaced long
             // before the table forgets it, and is never used again.
             let opened = groups.with(group) { $0.applied } ?? .max

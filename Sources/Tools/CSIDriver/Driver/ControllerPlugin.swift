@@ -1,6 +1,7 @@
 import APIClient
 import APISchema
 import FileAPI
+import MountHost
 import Primitives
 
 /// `atoll csi controller`: the Controller service of CSI 1.x. A claim is a file system, and its size is that file system's quota.
@@ -9,7 +10,8 @@ import Primitives
 package struct ControllerPlugin: Sendable {
     /// The attributes that a StorageClass may set.
     private static let parameters =
-        ["kind", "environment", "region", "owner", "mode", "keepVersions", "keepFor"] + VolumeAttributes.optionKeys
+        ["kind", "environment", "region", "owner", "mode", "keepVersions", "keepFor"]
+        + MountSpec.Option.sharing.map { OptionSyntax.csi.name($0) }
 
     private let identity: PluginIdentity
     private let cluster: ClusterAccess

@@ -103,7 +103,7 @@ package final class NodePlugin: Sendable {
         let attributes = try VolumeAttributes(context, readOnly: request.number(6) != 0 || capability.isReadOnly)
         let token = try ClusterAccess.token(in: try request.map(7), "cannot mount \(attributes.label)", reference: "nodePublishSecretRef")
         var identity = attributes.given
-        (identity["volume_id"], identity["readOnly"]) = (try request.string(1), "\(attributes.isReadOnly)")
+        (identity["volume_id"], identity["readOnly"]) = (try request.string(1), "\(attributes.spec.isReadOnly)")
         identity["group"] = capability.group.map { "\($0)" }
         // The kubelet repeats its calls, with the Secret's current token. They must succeed although the cluster is down, or the volume has been renamed.
         let confirmation = MounterRequest.Action.confirm(target: target, identity: identity, token: token)
@@ -115,38 +115,34 @@ package final class NodePlugin: Sendable {
 
         let names = ["namespace", "name", "uid"].compactMap { context["csi.storage.k8s.io/pod.\($0)"] }
         let pod = names.count == 3 ? PodReference(namespace: names[0], name: names[1], uid: names[2]) : nil
-        var arguments = try await cluster.withClient(token) { client in
-            try await VolumeLookup(attributes: attributes, pod: pod, client: client).mountArguments { source in
+        let resolved = try await cluster.withClient(token) { client in
+            try await VolumeLookup(attributes: attributes, pod: pod, client: client).resolve { source in
                 let ended = endedTargets.withLock { Array($0) }
                 let writer = MounterRequest.Writer(source: source, namespace: pod?.namespace, token: token, endedTargets: ended)
                 // With an action that an older mounter knows too.
                 do { try await send(confirmation, for: writer) } catch let error as RPCError where error.code == .notFound {}
             }
         }
-        if let group = capability.group { arguments.append("--group=\(group)") }
-        var options = attributes.options
+        var spec = resolved.spec
+        spec[.group] = capability.group.map { .number(UInt64($0)) }
         // An exclusive writer has the whole volume, whose other sub-paths may belong to other pods.
-        if capability.isSingleWriter, attributes.kind == .volume, !attributes.isReadOnly, attributes.subPath.isRoot,
-            options[.exclusive] != 0
+        if capability.isSingleWriter, attributes.kind == .volume, !spec.isReadOnly, !spec.isOn(.subPath), spec[.exclusive] != .off,
+            try await cluster.withClient(token, { try await VolumeLookup.supportsExclusiveWriters($0) })
         {
-            let isSupported = try await cluster.withClient(token) { try await VolumeLookup.supportsExclusiveWriters($0) }
-            if isSupported {
-                options[.exclusive] = 1
-                if options[.takeOver] == nil { options[.takeOver] = 1 }
-                // The only writer is always current.
-                options[.reloadEvery] = nil
-            }
+            spec[.exclusive] = .on
+            if spec[.takeOver] == nil { spec[.takeOver] = .on }
+            // The only writer is always current.
+            spec[.reloadEvery] = nil
         }
-        let takesOver = options.isOn(.takeOver)
+        let takesOver = spec.isOn(.takeOver)
         if takesOver {
-            options[.exclusive] = nil
-            options[.takeOver] = nil
+            spec[.exclusive] = nil
+            spec[.takeOver] = nil
         }
         // As arguments, because an older mounter refuses those that it does not know, and would ignore a new field.
         let order = MountOrder(
             target: target, identity: identity, label: attributes.label, endpoint: cluster.endpoint,
-            arguments: arguments + options.arguments,
-            pod: pod, isExclusive: takesOver)
+            arguments: [resolved.source] + spec.arguments, pod: pod, isExclusive: takesOver)
         try await send(.publish(order: order, token: token))
     }
 

@@ -6,12 +6,11 @@ import Primitives
 
 /// The `volumeAttributes` of an inline volume or a PersistentVolume. A pod's author chooses them, so none names a host or a local path.
 struct VolumeAttributes: Sendable {
-    static let optionKeys: [String] = VolumeMountOptions.Name.allCases.map { OptionSyntax.csi.name($0.rawValue) }
+    /// The group is the pod's fsGroup, and no attribute.
+    private static let options: [MountSpec.Option] = MountSpec.Option.allCases.filter { $0 != .group }
     private static let known: [String] =
-        [
-            "name", "kind", "environment", "create", "subPath", "readOnly", "version", "follow", "id", "region", "owner", "mode",
-            "passthrough", "warm", "keepVersions", "keepFor",
-        ] + optionKeys
+        ["name", "kind", "environment", "create", "id", "region", "owner", "mode", "keepVersions", "keepFor"]
+        + options.map { OptionSyntax.csi.name($0) }
 
     /// The attributes without those that Kubernetes adds.
     let given: [String: String]
@@ -19,14 +18,7 @@ struct VolumeAttributes: Sendable {
     let kind: FilesystemKind
     let environment: String
     let creates: Bool
-    let subPath: FilePath
-    let version: VersionReference?
-    let follows: Bool
-    let followedTag: String?
-    let options: VolumeMountOptions
-    let isReadOnly: Bool
-    let usesPassthrough: Bool
-    let warms: Bool
+    let spec: MountSpec
     /// Selects the file system in place of its name. The controller sets it.
     let id: FilesystemID?
     /// The next four apply to what the driver creates.
@@ -36,6 +28,7 @@ struct VolumeAttributes: Sendable {
     let retention: RetentionChange
 
     var label: String { "\(kind.word)/\(name)" }
+    var subPath: FilePath { spec.text(.subPath).flatMap { FilePath($0) } ?? .root }
 
     var newFilesystem: NewFilesystem {
         var new = NewFilesystem(kind: kind, name: name, environment: environment, region: region, mode: .createIfMissing)
@@ -64,20 +57,15 @@ struct VolumeAttributes: Sendable {
         kind = try value("kind", "volume or nfs") { word in FilesystemKind.allCases.first { $0.word == word } } ?? .volume
         environment = try value("environment", "the name of an environment") { $0 } ?? "main"
         creates = try value("create", "true or false") { Bool($0) } ?? false
-        subPath = try value("subPath", "a path without '..'") { FilePath($0) } ?? .root
-        version = try value("version", "a version number or a tag") { VersionReference($0) }
-        var chosen = VolumeMountOptions()
-        for option in VolumeMountOptions.Name.allCases {
-            chosen[option] = try value(OptionSyntax.csi.name(option.rawValue), option.expectedValue) { option.parse($0) }
-        }
+        var chosen = MountSpec()
+        for option in Self.options { chosen[option] = try value(OptionSyntax.csi.name(option), option.expectedValue) { option.parse($0) } }
+        if readOnly { chosen[.readOnly] = .on }
         // The pods of a claim share its attributes. One that only reads stays current by following, and is no writer.
-        let readsClaim = readOnly && context["csi.storage.k8s.io/ephemeral"] != "true"
-        let defaultFollow = readsClaim && chosen.isOn(.reloadEvery) && given["version"] == nil ? "true" : "false"
-        for option in VolumeMountOptions.Name.allCases where readsClaim && option.isForWriters { chosen[option] = nil }
-        options = chosen
-        let follow = try value("follow", "true, false or a tag") { VersionTag.isValid(name: $0) ? $0 : nil } ?? defaultFollow
-        (follows, followedTag) = (follow != "false", Bool(follow) == nil ? follow : nil)
-        isReadOnly = [try value("readOnly", "true or false") { Bool($0) } ?? false, readOnly, follows, version != nil].contains(true)
+        if readOnly, context["csi.storage.k8s.io/ephemeral"] != "true" {
+            if chosen.isOn(.reloadEvery), chosen[.at] == nil, chosen[.follow] == nil { chosen[.follow] = .on }
+            for option in Self.options where option.isForWriters { chosen[option] = nil }
+        }
+        spec = chosen
         id = try value("id", "the id of a file system of that kind") { [kind] in FilesystemID($0).flatMap { $0.kind == kind ? $0 : nil } }
         region = try value("region", "the name of a region") { RegionID($0) }
         owner = try value("owner", "UID or UID:GID, as numbers") { text -> (user: UInt32, group: UInt32)? in
@@ -93,23 +81,12 @@ struct VolumeAttributes: Sendable {
             text == "forever" ? 0 : (try? RetentionText.seconds(text, "keepFor", "csi")).flatMap { $0 > 0 ? $0 : nil }
         }
         retention = RetentionChange(versions: versions, ageSeconds: age)
-        usesPassthrough = try value("passthrough", "true or false") { Bool($0) } ?? false
-        warms = try value("warm", "true or false") { Bool($0) } ?? false
-        guard !warms || follows else { throw RPCError(.invalidArgument, "the attribute warm requires follow") }
-        guard !usesPassthrough || kind == .volume && isReadOnly else {
-            throw RPCError(.invalidArgument, "the attribute passthrough is for volumes, and requires readOnly, version or follow")
-        }
         guard kind == .volume || retention.isEmpty else {
             throw RPCError(.invalidArgument, "the attributes keepVersions and keepFor are for volumes; remove them, or change kind")
         }
-        guard !follows || version == nil else {
-            throw RPCError(.invalidArgument, "the attributes version and follow exclude each other; remove one")
+        guard kind == .volume || !spec.isOn(.at) else {
+            throw RPCError(.invalidArgument, "the attribute version is for volumes; remove it, or change kind")
         }
-        guard kind == .volume || !follows && version == nil else {
-            throw RPCError(.invalidArgument, "the attributes version and follow are for volumes; remove them, or change kind")
-        }
-        if let obstacle = options.obstacle(kind: kind, isReadOnly: isReadOnly, .csi) {
-            throw RPCError(.invalidArgument, "invalid attributes: \(obstacle)")
-        }
+        if let obstacle = spec.obstacle(kind: kind, .csi) { throw RPCError(.invalidArgument, "invalid attributes: \(obstacle)") }
     }
 }

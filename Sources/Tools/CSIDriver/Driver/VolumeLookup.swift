@@ -2,6 +2,7 @@ import APIClient
 import APISchema
 import FileAPI
 import FileService
+import MountHost
 import Primitives
 
 /// Checks a volume's attributes against the cluster, and creates what they ask for.
@@ -10,15 +11,14 @@ struct VolumeLookup {
     let pod: PodReference?
     let client: APIClient
 
-    /// The arguments of `atoll mount`, without `VolumeMountOptions`. They name an id and a version number, so that a second mount shows
-    /// the same data.
+    /// The source and the options of the mount. They name an id and a version number, so that a second mount shows the same data.
     /// `beforeWriting` gets the source of a writable volume, before any of its content is looked at.
-    func mountArguments(beforeWriting: (String) async throws -> Void) async throws -> [String] {
+    func resolve(beforeWriting: (String) async throws -> Void) async throws -> (source: String, spec: MountSpec) {
         let advice = attributes.id == nil ? "correct the attribute 'name', or set create: \"true\"" : "create a new claim"
         let id = try await reporting("", missing: advice) { try await filesystem() }
         let source = "\(id.kind.word)/\(id)"
         let version = try await shownVersion(of: id)
-        if id.kind == .volume, !attributes.isReadOnly {
+        if id.kind == .volume, !attributes.spec.isReadOnly {
             // The token may be used for another pod's commit, so it is checked first.
             try await inSession(on: id, at: version) { _, _ in }
             try await beforeWriting(source)
@@ -28,14 +28,9 @@ struct VolumeLookup {
                 try await checkSubPath(in: session, creating: attributes.creates && mayWrite)
             }
         }
-        var words = [source]
-        if attributes.follows { words.append("--follow" + (attributes.followedTag.map { "=\($0)" } ?? "")) }
-        if attributes.isReadOnly { words.append("--read-only") }
-        if let version, !attributes.follows { words.append("--at=\(version)") }
-        if !attributes.subPath.isRoot { words.append("--sub-path=\(attributes.subPath)") }
-        if attributes.usesPassthrough { words.append("--passthrough") }
-        if attributes.warms { words.append("--warm") }
-        return words
+        var spec = attributes.spec
+        if let version, spec.isOn(.at) { spec[.at] = .text("\(version)") }
+        return (source, spec)
     }
 
     static func supportsExclusiveWriters(_ client: APIClient) async throws -> Bool {
@@ -46,12 +41,12 @@ struct VolumeLookup {
 
     /// Fails if the mount is writable and the token is not. `body` also gets whether the token may write.
     private func inSession(on id: FilesystemID, at version: VersionID?, _ body: (ServerSession, Bool) async throws -> Void) async throws {
-        let options = SessionOptions(readOnly: attributes.isReadOnly && !attributes.creates, version: version)
+        let options = SessionOptions(readOnly: attributes.spec.isReadOnly && !attributes.creates, version: version)
         let session = try await reporting("", missing: "see `atoll volume history`") { try await client.session(on: id, options: options) }
         try await session.closing { session async throws in
             let status = try await reporting("", missing: "try again") { try await session.perform(.sessionStatus).value }
             let mayWrite = if case .session(let status) = status { !status.readOnly } else { false }
-            guard mayWrite || attributes.isReadOnly else {
+            guard mayWrite || attributes.spec.isReadOnly else {
                 throw RPCError(
                     .permissionDenied, "cannot mount \(attributes.label): the token is read-only; set readOnly, or use another token")
             }
@@ -73,12 +68,12 @@ struct VolumeLookup {
     }
 
     private func shownVersion(of id: FilesystemID) async throws -> VersionID? {
-        switch attributes.followedTag.map(VersionReference.tag) ?? attributes.version {
+        switch (attributes.spec.text(.follow) ?? attributes.spec.text(.at)).flatMap({ VersionReference($0) }) {
         case nil: nil
         case .number(let version)?: version
         case .tag(let name)?:
             try await reporting(" at tag '\(name)'", missing: "create it with `atoll volume tag`") {
-                try await client.tag(name, of: id, mayBeStale: attributes.follows).version
+                try await client.tag(name, of: id, mayBeStale: attributes.spec.isOn(.follow)).version
             }
         }
     }

@@ -25,7 +25,7 @@ extension MountRun {
     ) async throws
         -> Inherited?
     {
-        let takesOver = found.id.kind == .volume && settings.at == nil && !settings.readOnly
+        let takesOver = found.id.kind == .volume && !settings.spec.isReadOnly
         let (name, limit) = (found.id.description, settings.cache.spoolLimit)
         if takesOver, let ending = MountRecord.read(point), ending.filesystem == name, ending.state == "finishing",
             await !ending.process.waitUntilGone(.seconds(5))
@@ -129,7 +129,7 @@ extension MountRun {
     /// Whether this mount can go on in the previous one's session. That must show the current version, as a leader confirms it:
     /// otherwise programs would read old files, and write them back.
     private func canContinue(_ session: SessionID, of left: Leftover, on node: RegionNodes.Node) async throws -> Bool {
-        guard left.record.claim == nil, !settings.isExclusive else { return false }
+        guard left.record.claim == nil, !settings.spec.isOn(.exclusive) else { return false }
         let value: FileValue
         do throws(FileFailure) {
             let catchUp = FileOperation.resume(.prepareReload(.latest, discard: true))

@@ -148,7 +148,7 @@ struct MountRequestHandler: Sendable {
     /// Commits, and tags the last version that this mount has published or loaded.
     private func tag(_ name: String, ifUnchanged: Bool, within limit: Duration?) async throws(FileFailure) -> MountReply {
         guard VersionTag.isValid(name: name) else { throw .invalidTag(name) }
-        guard settings.subPath.flatMap({ FilePath($0) })?.isRoot != false else {
+        guard settings.spec.text(.subPath).flatMap({ FilePath($0) })?.isRoot != false else {
             throw FileFailure(
                 .permissionDenied, operation: "tag", object: "mount",
                 cause: "a tag covers the whole volume, but only a sub-path is mounted",
@@ -183,11 +183,11 @@ struct MountRequestHandler: Sendable {
                 throw FileFailure(.readOnly, operation: "commit", object: "session", cause: "the mount is read-only")
             }
             return .receipt(receipt)
-        case .reload where settings.follows:
+        case .reload where settings.spec.isOn(.follow):
             throw FileFailure(
                 .notPermitted, operation: "reload", object: "mount",
-                cause: "it follows \(settings.followedTag ?? "new versions") by itself",
-                hint: "mount it without \(settings.syntax.name("follow")) to choose when it moves")
+                cause: "it follows \(settings.spec.text(.follow) ?? "new versions") by itself",
+                hint: "mount it without \(settings.syntax.name(.follow)) to choose when it moves")
         case .reload(let mode, let discard):
             return .session(try await files.commits.reload(mode, discard: discard, within: limit ?? APILimits.timeout))
         case .sessionStatus: return .session(try await files.commits.sessionStatus(within: limit ?? APILimits.timeout))

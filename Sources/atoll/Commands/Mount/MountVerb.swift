@@ -80,20 +80,8 @@ struct MountVerb: AsyncParsableCommand {
         if let attributeCache, !(0...3_600).contains(attributeCache) { throw ValidationError("--attribute-cache takes 0 to 3600 seconds") }
         guard foreground || !endWithInput else { throw ValidationError("--end-with-input requires --foreground") }
         if let clientName, !(1...400).contains(clientName.utf8.count) { throw ValidationError("--client-name takes 1 to 400 bytes") }
-        guard group != .max else { throw ValidationError("--group takes 0 to 4294967294") }
-        let (kind, _, at, follow) = try parts()
-        let isReadOnly = readOnly || at != nil || follow != nil
-        if let obstacle = volume.options.obstacle(kind: kind, isReadOnly: isReadOnly, syntax) { throw ValidationError(obstacle) }
-        if let follow {
-            guard kind == .volume, at == nil else { throw ValidationError("--follow is for volumes, and cannot be combined with --at") }
-            guard follow == Self.everyVersion || VersionTag.isValid(name: follow) else {
-                throw ValidationError("invalid tag name: \(VersionTag.nameRule)")
-            }
-        }
-        guard !warm || follow != nil else { throw ValidationError("--warm requires --follow; for other mounts, use `atoll volume warm`") }
-        guard !passthrough || kind == .volume && isReadOnly else {
-            throw ValidationError("--passthrough is for volumes, and requires --read-only, --at or --follow")
-        }
+        let (kind, _, spec) = try parts()
+        if let obstacle = spec.obstacle(kind: kind, syntax) { throw ValidationError(obstacle) }
     }
 
     private var syntax: OptionSyntax { fuseOption.isEmpty ? .ofCaller : .fstab }
@@ -118,14 +106,20 @@ struct MountVerb: AsyncParsableCommand {
     }
 
     /// A version in the source stands for `--at`, or for the tag of a bare `--follow`.
-    private func parts() throws -> (kind: FilesystemKind, name: String, at: String?, follow: String?) {
+    private func parts() throws -> (kind: FilesystemKind, name: String, spec: MountSpec) {
         let parsed = try Self.parse(source: source, following: follow != nil)
-        let kind: FilesystemKind = parsed.kind == .nfs ? .nfs : .volume
-        guard let version = parsed.version else { return (kind, parsed.name, at, follow) }
-        guard at == nil, follow == nil || follow == Self.everyVersion else {
-            throw ValidationError("the source gives a version; omit it, or omit --at and the tag after --follow")
+        var spec = volume.spec(with: [.readOnly: readOnly, .passthrough: passthrough, .warm: warm])
+        spec[.at] = at.map { .text($0) }
+        spec[.follow] = follow.map { $0 == Self.everyVersion ? .on : .text($0) }
+        spec[.subPath] = subPath.map { .text($0) }
+        spec[.group] = group.map { .number(UInt64($0)) }
+        if let version = parsed.version {
+            guard at == nil, spec.text(.follow) == nil else {
+                throw ValidationError("the source gives a version; omit it, or omit --at and the tag after --follow")
+            }
+            spec[follow == nil ? .at : .follow] = .text(version)
         }
-        return follow == nil ? (kind, parsed.name, version, nil) : (kind, parsed.name, nil, version)
+        return (parsed.kind == .nfs ? .nfs : .volume, parsed.name, spec)
     }
 
     func run() async throws {
@@ -144,14 +138,11 @@ struct MountVerb: AsyncParsableCommand {
     }
 
     func settings() throws -> MountSettings {
-        let (kind, name, at, follow) = try parts()
+        let (kind, name, spec) = try parts()
         let target = ClientTarget(cluster: cluster, environment: scope.name, region: region, limit: nil)
         let storage = try cache.resolved(isRequired: passthrough || warm)
-        var settings = MountSettings(kind: kind, name: name, target: target, cache: storage, timeoutPolicy: timeoutPolicy)
-        (settings.usesPassthrough, settings.warms) = (passthrough, warm)
-        (settings.readOnly, settings.at, settings.subPath) = (readOnly || follow != nil, at, subPath)
-        (settings.follows, settings.followedTag, settings.group) = (follow != nil, follow == Self.everyVersion ? nil : follow, group)
-        (settings.volume, settings.syntax, settings.attributeCache) = (volume.options, syntax, attributeCache)
+        var settings = MountSettings(kind: kind, name: name, spec: spec, target: target, cache: storage, timeoutPolicy: timeoutPolicy)
+        (settings.syntax, settings.attributeCache) = (syntax, attributeCache)
         (settings.accessLog, settings.record, settings.clientName) = (accessLog, record, clientName)
         (settings.requireLocal, settings.endWithInput, settings.fuseOptions) = (distance.requireLocal, endWithInput, fuseOption)
         return settings

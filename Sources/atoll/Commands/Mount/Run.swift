@@ -47,6 +47,7 @@ struct Run: AsyncParsableCommand {
     @Argument(parsing: .postTerminator, help: "Program and its arguments, after --.")
     var command: [String] = []
 
+    private var shared: MountSpec { volumes.spec(with: [.passthrough: passthrough]) }
     private var recorded: [RunMount] { mount.count == 1 ? mount : mount.filter { !$0.isVolume } }
 
     func validate() throws {
@@ -64,16 +65,13 @@ struct Run: AsyncParsableCommand {
         guard Set(mount.map { $0.isVolume ? $0.name.name : $0.source }).count == mount.count else {
             throw ValidationError("--mount: a file system can be mounted only once")
         }
-        for flag in volumes.options.given where !mount.contains(where: { $0.takes(flag) }) {
-            throw ValidationError("--\(flag.rawValue) applies to \(flag.isForWriters ? "writable " : "")volumes, and no --mount names one")
+        for flag in shared.given where !mount.contains(where: { $0.takes(flag) }) {
+            let which = flag == .passthrough ? "volumes that are mounted with :ro, :follow or @VERSION" : "volumes"
+            throw ValidationError("--\(flag.rawValue) applies to \(flag.isForWriters ? "writable " : "")\(which), and no --mount names one")
         }
         for one in mount {
-            let obstacle = one.options(with: volumes.options).obstacle(kind: one.kind, isReadOnly: one.isReadOnlyVolume, .fstab)
+            let obstacle = one.spec(with: shared).obstacle(kind: one.kind, .fstab)
             if let obstacle { throw ValidationError("--mount \(one.source): \(obstacle)") }
-        }
-        guard !passthrough || mount.contains(where: \.isReadOnlyVolume) else {
-            throw ValidationError(
-                "--passthrough applies to volumes that are mounted with :ro, :follow or @VERSION, and no --mount names one")
         }
         guard record.isEmpty || record.count == recorded.count else {
             throw ValidationError("a trace covers one file system; give one --record for a single --mount, or one for each nfs/ mount")
@@ -87,12 +85,10 @@ struct Run: AsyncParsableCommand {
     }
 
     private func settings(for mount: RunMount, _ target: ClientTarget) throws -> MountSettings {
-        let usesPassthrough = passthrough && mount.isReadOnlyVolume
-        let storage = try cache.resolved(isRequired: usesPassthrough)
-        var settings = MountSettings(kind: mount.kind, name: mount.name.name, target: target, cache: storage, timeoutPolicy: .block)
-        (settings.readOnly, settings.follows, settings.subPath) = (mount.readOnly, mount.follows, mount.subPath)
-        if mount.follows { settings.followedTag = mount.name.version } else { settings.at = mount.name.version }
-        (settings.volume, settings.usesPassthrough) = (mount.options(with: volumes.options), usesPassthrough)
+        let spec = mount.spec(with: shared)
+        let storage = try cache.resolved(isRequired: spec.isOn(.passthrough))
+        var settings = MountSettings(
+            kind: mount.kind, name: mount.name.name, spec: spec, target: target, cache: storage, timeoutPolicy: .block)
         settings.record = zip(recorded, record).first(where: { $0.0.path == mount.path })?.1
         return settings
     }

@@ -9,43 +9,49 @@ struct RunMount: Sendable {
     /// `KIND/NAME[@VERSION]`.
     let source: String
     let name: FilesystemName
-    let subPath: String?
     let path: String
-    let follows: Bool
-    let readOnly: Bool
-    private let own: VolumeMountOptions
+    private let own: MountSpec
 
     init(_ argument: String) throws {
         let parts = argument.split(separator: ":", omittingEmptySubsequences: false).map(String.init)
         let forms = "expected SOURCE:PATH, SOURCE:PATH:ro, SOURCE:PATH:follow or SOURCE:PATH:OPTION,…"
         guard parts.count == 2 || parts.count == 3 else { throw ValidationError(forms) }
         let words: [String] = parts.count == 3 ? parts[2].components(separatedBy: ",") : []
-        var options = VolumeMountOptions()
+        var spec = MountSpec()
         for word in words where word != "ro" && word != "follow" {
-            if let problem = options.add(word) { throw ValidationError("\(problem); \(forms)") }
+            let key = String(word.prefix(while: { $0 != "=" }))
+            guard let option = MountSpec.Option.sharing.first(where: { $0.rawValue == key }) else {
+                let known = MountSpec.Option.sharing.map(\.rawValue).joined(separator: ", ")
+                throw ValidationError("unknown option '\(key)'; a volume's options are \(known); \(forms)")
+            }
+            spec[option] = option.parse(key == word ? "true" : String(word.dropFirst(key.count + 1)))
+            guard spec[option] != nil else { throw ValidationError("\(key) takes \(option.expectedValue); \(forms)") }
         }
         let segments = parts[0].split(separator: "/", maxSplits: 2, omittingEmptySubsequences: false)
-        (source, path, own) = (segments.prefix(2).joined(separator: "/"), parts[1], options)
-        (follows, readOnly) = (words.contains("follow"), words.contains("follow") || words.contains("ro"))
-        subPath = segments.count == 3 ? "/\(segments[2])" : nil
+        (source, path) = (segments.prefix(2).joined(separator: "/"), parts[1])
+        let follows = words.contains("follow")
         name = try MountVerb.parse(source: source, following: follows)
-        guard name.kind == .volume || !follows else { throw ValidationError("only a volume can be followed") }
+        if words.contains("ro") { spec[.readOnly] = .on }
+        if follows { spec[.follow] = .on }
+        if let version = name.version { spec[follows ? .follow : .at] = .text(version) }
+        if segments.count == 3 { spec[.subPath] = .text("/\(segments[2])") }
+        own = spec
     }
 
     var kind: FilesystemKind { name.kind == .nfs ? .nfs : .volume }
     var isVolume: Bool { kind == .volume }
-    var isReadOnlyVolume: Bool { isVolume && (readOnly || name.version != nil) }
 
     /// Whether a flag of the command applies to this mount.
-    func takes(_ option: VolumeMountOptions.Name) -> Bool {
-        isVolume && !(option.isForWriters && isReadOnlyVolume) && !(option == .reloadEvery && own.isOn(.exclusive))
+    func takes(_ option: MountSpec.Option) -> Bool {
+        guard isVolume else { return false }
+        return own.isReadOnly ? !option.isForWriters : option != .passthrough && !(option == .reloadEvery && own.isOn(.exclusive))
     }
 
     /// Its own options take precedence over the command's.
-    func options(with shared: VolumeMountOptions) -> VolumeMountOptions {
-        var options = own
-        for option in shared.given where takes(option) && own[option] == nil { options[option] = shared[option] }
-        return options
+    func spec(with shared: MountSpec) -> MountSpec {
+        var spec = own
+        for option in shared.given where takes(option) && own[option] == nil { spec[option] = shared[option] }
+        return spec
     }
 
     /// As mounts are given to programs: canonical, absolute, and not where the system has its own.

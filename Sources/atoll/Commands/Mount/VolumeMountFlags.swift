@@ -1,7 +1,7 @@
 import ArgumentParser
 import MountHost
 
-/// The flags for `VolumeMountOptions`.
+/// The flags for `MountSpec.Option.sharing`.
 struct VolumeMountFlags: ParsableArguments {
     @Option(help: ArgumentHelp("For volumes: background commit interval (default 5; 0 disables it).", valueName: "seconds"))
     var commitEvery: UInt64?
@@ -18,14 +18,15 @@ struct VolumeMountFlags: ParsableArguments {
     @Flag(help: "With --exclusive: replace the writer. What it has synced is kept if its node is reachable.")
     var takeOver = false
 
-    var options: VolumeMountOptions {
-        var options = VolumeMountOptions()
-        options[.commitEvery] = commitEvery
-        options[.reloadEvery] = reloadEvery
-        let switches: [VolumeMountOptions.Name: Bool] = [
+    /// These options, and the command's own `switches`.
+    func spec(with switches: [MountSpec.Option: Bool]) -> MountSpec {
+        var spec = MountSpec()
+        spec[.commitEvery] = commitEvery.map { .number($0) }
+        spec[.reloadEvery] = reloadEvery.map { .number($0) }
+        let own: [MountSpec.Option: Bool] = [
             .refuseLocks: refuseLocks, .localLocks: localLocks, .exclusive: exclusive, .takeOver: takeOver,
         ]
-        for (name, isOn) in switches where isOn { options[name] = 1 }
-        return options
+        for (option, isOn) in Array(own) + Array(switches) where isOn { spec[option] = .on }
+        return spec
     }
 }
