@@ -177,10 +177,7 @@ enum FUSEOperations {
             let subject = RequestSubject(.setattr, UInt64(number), detail: changes.size == nil ? .none : .resizes)
             FUSESession.of(request!).carryOut(request!, subject) { asked throws(FileFailure) in
                 let files = asked.session.files
-                if files.attributes.dropsPrivileges(changes, of: UInt64(number)) {
-                    try await files.attributes.dropSetGroupID(UInt64(number), unless: asked.isRootOrMember)
-                }
-                let changed = try await files.attributes.change(UInt64(number), changes)
+                let changed = try await files.attributes.change(UInt64(number), changes, isExempt: asked.isRootOrMember)
                 if changes.size == nil { await files.kernel.invalidateOutgrownPages(UInt64(number)) }
                 asked.reply(changed.attributes, for: files.attributeSeconds(of: changed))
             }

@@ -113,9 +113,17 @@ struct Attributes: Sendable {
         if mode & 0o2000 != 0 { try await change(number, AttributeChanges(mode: mode & ~0o2000)) }
     }
 
-    /// Whether these changes are those of a write, truncate or chown of a regular file. With a mode, the kernel has decided already.
-    func dropsPrivileges(_ changes: AttributeChanges, of number: UInt64) -> Bool {
-        guard changes.mode == nil, inodes[number]?.type == .file else { return false }
-        return changes.size != nil || changes.modified == nil && changes.accessed == nil
+    /// Executes a SETATTR of the kernel, and clears the bit if it comes from a write, truncate or chown.
+    func change(_ number: UInt64, _ changes: AttributeChanges, isExempt: (UInt32) -> Bool) async throws(FileFailure) -> Entry {
+        var changes = changes
+        if let known = inodes[number]?.attributes, known.type == .file {
+            if let mode = changes.mode {
+                // The kernel clears set-user-ID by sending a mode, in which it leaves this bit. For chmod(2) it has applied the rule itself.
+                if known.mode & ~mode & 0o4000 != 0, mode & 0o2000 != 0, !isExempt(known.group) { changes.mode = mode & ~0o2000 }
+            } else if changes.size != nil || changes.modified == nil && changes.accessed == nil {
+                try await dropSetGroupID(number, unless: isExempt)
+            }
+        }
+        return try await change(number, changes)
     }
 }
