@@ -9,6 +9,7 @@ struct FUSERequest: @unchecked Sendable {
     let session: FUSESession
     let number: UInt64
 
+    /// Only for requests that create an object; others use `credentials`.
     var caller: Caller {
         guard let context = fuse_req_ctx(request) else { return Caller(user: 0, group: 0, umask: 0) }
         return Caller(user: context.pointee.uid, group: context.pointee.gid, umask: context.pointee.umask)
@@ -17,13 +18,9 @@ struct FUSERequest: @unchecked Sendable {
     /// The thread that made the system call; 0 if it is outside the mount's PID namespace.
     var thread: Int32 { fuse_req_ctx(request)?.pointee.pid ?? 0 }
 
-    /// False where the caller's supplementary groups cannot be read from /proc.
-    func isRootOrMember(of group: UInt32) -> Bool {
-        if caller.user == 0 || caller.group == group { return true }
-        var groups = [gid_t](repeating: 0, count: 65_536)
-        let count = fuse_req_getgroups(request, Int32(groups.count), &groups)
-        return groups.prefix(max(0, Int(count))).contains(group)
-    }
+    var credentials: CallerCredentials { CallerCredentials(caller, thread: thread) }
+
+    func isRootOrMember(of group: UInt32) -> Bool { credentials.isRootOrMember(of: group) }
 
     private var files: MountedFiles { session.files }
 

@@ -121,11 +121,12 @@ extension FUSESession {
     /// For a caller whose setxattr(2) the kernel has refused. On a writable mount that refusal is final, as for a read-only bind mount.
     /// The exception is a mounter who is its only user, and may not write to its root.
     private func mayControl(_ asked: FUSERequest) async throws(FileFailure) -> Bool {
-        let isMounter = asked.caller.user == geteuid()
+        let caller = asked.credentials
+        let isMounter = caller.user == geteuid()
         if isMounter, options.readOnly || !Self.knowsAllUsers { return true }
-        guard options.readOnly || isMounter && !options.allowsOthers && asked.caller.user != 0 else { return false }
+        guard options.readOnly || isMounter && !options.allowsOthers && caller.user != 0 else { return false }
         let root = try await files.attributes.status(NodeTable.root).attributes.shared(with: options.group)
-        let bit: UInt32 = asked.caller.user == root.owner ? 0o200 : root.hasACL ? 0 : asked.isRootOrMember(of: root.group) ? 0o020 : 0o002
+        let bit: UInt32 = caller.user == root.owner ? 0o200 : root.hasACL ? 0 : caller.isRootOrMember(of: root.group) ? 0o020 : 0o002
         return (root.mode & bit != 0) == options.readOnly
     }
 }
