@@ -60,7 +60,10 @@ package struct MountOptions: Sendable {
 /// Why a mount could not be made.
 package struct MountFailure: Error, Sendable, CustomStringConvertible {
     package let description: String
-    init(_ description: String) { self.description = description }
+    /// What to do, if the usual advice does not apply.
+    package var hint: String?
+
+    init(_ description: String, hint: String? = nil) { (self.description, self.hint) = (description, hint) }
 
     /// For the system call that has just failed.
     init(system action: @autoclosure () -> String) {

@@ -141,7 +141,7 @@ package struct MountRun: Sendable {
         if let refusal = attach(mount, isGuarded: isRun) {
             await attachment.abort()
             if let path = settings.record { unlink(LocalFiles.absolute(path)) }
-            throw CommandFailure("mount", point.path, refusal, hint: MountPoint.hint)
+            throw refusal
         }
         signals?.activate()
         point.readAhead(kibibytes: options.kernelReadahead >> 10)
@@ -223,9 +223,14 @@ package struct MountRun: Sendable {
     }
 
     /// Mounts, and returns the reason if the kernel refuses.
-    private func attach(_ mount: FUSESession, isGuarded: Bool) -> String? {
-        if isGuarded, !MountGuard.install(at: point) { return "cannot mount a tmpfs under it: \(MountPoint.words)" }
-        do throws(MountFailure) { try mount.mount() } catch { return error.description }
+    private func attach(_ mount: FUSESession, isGuarded: Bool) -> CommandFailure? {
+        if isGuarded, !MountGuard.install(at: point) {
+            let cause = "cannot mount a tmpfs under it: \(MountPoint.words)"
+            return CommandFailure("mount", point.path, cause, hint: MountPoint.hint)
+        }
+        do throws(MountFailure) { try mount.mount() } catch {
+            return CommandFailure("mount", point.path, error.description, hint: error.hint ?? MountPoint.hint)
+        }
         return nil
     }
 

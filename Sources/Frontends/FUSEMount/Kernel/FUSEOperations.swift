@@ -47,8 +47,10 @@ enum FUSEOperations {
         let wanted = FUSESession.knowsAllUsers ? [FUSE_CAP_POSIX_ACL, FUSE_CAP_DONT_MASK] : [FUSE_CAP_DONT_MASK]
         for flag in wanted { connection.pointee.want |= UInt32(flag) & connection.pointee.capable }
         if session.shortcuts.keepsListings { connection.pointee.want |= UInt32(FUSE_CAP_CACHE_SYMLINKS) & connection.pointee.capable }
+        let locks = UInt32(FUSE_CAP_POSIX_LOCKS | FUSE_CAP_FLOCK_LOCKS)
+        session.receivesLocks.store(connection.pointee.capable & locks == locks, ordering: .relaxed)
         if session.shortcuts.skipsOpens, connection.pointee.capable & UInt32(FUSE_CAP_NO_OPEN_SUPPORT) != 0 {
-            connection.pointee.want &= ~UInt32(FUSE_CAP_POSIX_LOCKS | FUSE_CAP_FLOCK_LOCKS)
+            connection.pointee.want &= ~locks
             session.skipsOpens.store(true, ordering: .relaxed)
         }
         session.files.nameExpiry.isSupportedByKernel.store(connection.pointee.proto_minor >= 38, ordering: .relaxed)

@@ -16,8 +16,29 @@ extension FUSESession {
     private static let (parallelBit, extendedBit, passthroughBit): (UInt32, UInt32, UInt32) = (1 << 18, 1 << 30, 1 << 5)
     private static let idmapBit: UInt32 = 1 << 8
 
+    /// Answers INIT, the kernel's first request. Returns why this kernel cannot give a mount's guarantees, if it cannot. Every supported
+    /// Linux can, but gVisor keeps locks inside its sandbox and rejects invalidations.
+    func negotiate(_ session: OpaquePointer) -> MountFailure? {
+        Self.amendInitReply(of: session)
+        var buffer = fuse_buf()
+        defer { free(buffer.mem) }
+        var count = -EINTR
+        while count == -EINTR { count = fuse_session_receive_buf(session, &buffer) }
+        guard count > 0 else { return MountFailure("the kernel ended the mount before it had started") }
+        fuse_session_process_buf(session, &buffer)
+        var defects: [String] = []
+        if !receivesLocks.load(ordering: .relaxed) { defects.append("locks would not exclude other hosts") }
+        // No node has this id. libfuse prints any error other than ENOENT.
+        let invalidation = SpokenCause.during { fuse_lowlevel_notify_inval_inode(session, fuse_ino_t.max, -1, 0) }
+        if invalidation.result != -ENOENT { defects.append("cached files would stay stale") }
+        guard !defects.isEmpty else { return nil }
+        return MountFailure(
+            "this kernel's FUSE support is incomplete, as gVisor's is: " + defects.joined(separator: ", and "),
+            hint: "mount it outside the sandbox, or copy files with the commands get and put")
+    }
+
     /// If this fails, the mount works without these features.
-    static func amendInitReply(of session: OpaquePointer) {
+    private static func amendInitReply(of session: OpaquePointer) {
         var calls = fuse_custom_io()
         calls.read = { file, buffer, length, _ in Glibc.read(file, buffer, length) }
         calls.writev = { file, parts, count, data in

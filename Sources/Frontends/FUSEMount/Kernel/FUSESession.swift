@@ -27,6 +27,8 @@ package final class FUSESession: @unchecked Sendable {
     let shortcuts: KernelShortcuts
     /// Set at INIT, if `shortcuts` and the kernel allow it.
     let skipsOpens = Atomic(false)
+    /// Set at INIT, if the kernel can pass `flock` and `fcntl` locks to the mount.
+    let receivesLocks = Atomic(false)
     /// Kept alive for the C side, which has a pointer to it.
     private var session: OpaquePointer?
     private var operations = fuse_lowlevel_ops()
@@ -67,8 +69,12 @@ package final class FUSESession: @unchecked Sendable {
             fuse_session_destroy(made)
             throw MountFailure(cause ?? "the kernel refused the mount")
         }
+        if let obstacle = negotiate(made) {
+            fuse_session_unmount(made)
+            fuse_session_destroy(made)
+            throw obstacle
+        }
         session = made
-        Self.amendInitReply(of: made)
         files.calls.didInBackground.set { [log, weak files] request, number, trace in
             let took = ContinuousClock.now - trace.began
             let subject = RequestSubject(request, number)
