@@ -68,6 +68,20 @@ def test_an_fstab_entry_mounts_once_with_its_options(machine, volume, tmp_path):
     assert machine.sh("umount point; ls point") == ""
 
 
+def test_gid_sets_the_group_and_generic_options_are_accepted(machine, volume):
+    volume.put({"file": b""})
+    generic = "nodiratime,lazytime,norelatime,nostrictatime,nomand,noiversion,nousers,noowner,nogroup,silent"
+    assert machine.sh(machine.mount(volume, "gid=4321", generic) + "; stat -c %g point/file; umount point") == "4321\n"
+
+
+def test_a_group_that_mount_has_removed_is_reported(machine, tmp_path):
+    (tmp_path / "fstab").write_text(f"volume/data {tmp_path}/point/ fuse.atoll ro,group=4321 0 0\n")
+    machine.sh("mount --bind fstab /etc/fstab")
+    # The calls of util-linux 2.39 and later, and of earlier versions.
+    assert "write gid=" in machine.sh("mount.fuse.atoll volume/data point -f -o ro,nosuid,nodev")
+    assert machine.sh("mount.fuse.atoll volume/data point -f -o ro,group=4321; mount.fuse.atoll volume/data other -f -o ro") == ""
+
+
 def test_the_source_may_also_be_a_local_path(machine, filesystem):
     point = f"{filesystem.kind}/{filesystem.name}"
     machine.sh(f"mkdir -p {point}; {machine.mount(filesystem, point=point)}; echo a >{point}/file; umount {point}")
@@ -85,6 +99,9 @@ def test_no_option_is_ignored(machine, volume):
     for option, message in [
         ("cache-sise=1GiB", "cache-size"),
         ("sync", "sync"),
+        ("strictatime", "access times"),
+        ("uid=5", "uid"),
+        ("gid=4294967295", "4294967294"),
         ("token=secret", "token-file"),
         ("retry=soon", "minutes"),
         ("foreground", "not a mount option"),

@@ -6,10 +6,15 @@ import Foundation
 struct FstabOptions {
     /// mount(8) and systemd act on these.
     private static let handledByCaller: Set<String> = [
-        "defaults", "auto", "noauto", "nofail", "_netdev", "user", "nouser", "users", "owner", "group",
+        "defaults", "auto", "noauto", "nofail", "_netdev", "user", "nouser", "users", "nousers", "owner", "noowner", "group", "nogroup",
+        "silent", "loud",
     ]
-    private static let prefixesOfCaller = ["x-", "X-", "comment=", "user="]
-    private static let alwaysSet: Set<String> = ["nosuid", "nodev", "async", "default_permissions"]
+    private static let prefixesOfCaller = ["x-", "X-", "comment=", "user=", "helper=", "uhelper="]
+    /// Reads never update access times, so only `strictatime` asks for something else.
+    private static let alwaysSet: Set<String> = [
+        "nosuid", "nodev", "async", "default_permissions", "nomand", "noiversion", "symfollow",
+        "nodiratime", "diratime", "norelatime", "nostrictatime", "lazytime", "nolazytime",
+    ]
     /// The argument that each generic option adds or removes. Of two opposites, the later one wins.
     private static let generic: [String: (argument: String, isSet: Bool)] = [
         "ro": ("--read-only", true), "rw": ("--read-only", false),
@@ -33,6 +38,17 @@ struct FstabOptions {
         }
     }
 
+    /// Whether the mount point's entry in /etc/fstab has a `group=` that mount(8) has not passed on.
+    func lacksGroup(of point: MountPoint) -> Bool {
+        guard !arguments.contains(where: { $0.hasPrefix("--group") }), let table = try? LocalFiles.text("/etc/fstab") else { return false }
+        return table.split(separator: "\n").contains { line in
+            let fields = line.split(whereSeparator: \.isWhitespace)
+            guard fields.count >= 4, !fields[0].hasPrefix("#"), fields[2] == MountPoint.type else { return false }
+            return fields[3].split(separator: ",").contains { $0.hasPrefix("group=") }
+                && fields[1].replacingOccurrences(of: "\\040", with: " ").split(separator: "/") == point.path.split(separator: "/")
+        }
+    }
+
     /// Commas separate both options and endpoints. An address is never an option, so one that follows `endpoint=` continues its list.
     private static func joiningEndpoints(_ options: [String]) -> [String] {
         options.reduce(into: [String]()) { joined, option in
@@ -52,6 +68,9 @@ struct FstabOptions {
             let value = option.dropFirst("retry=".count)
             guard value == "infinity" || UInt32(value) != nil else { throw refusal("invalid value", "give minutes, or infinity") }
             retry = Int64(value).map { .seconds($0 * 60) }
+        // Since util-linux 2.39, mount(8) takes `group=GID` for its own option `group`, and removes it.
+        case "gid": arguments.append("--group" + option.dropFirst(name.count))
+        case "strictatime": throw refusal("reads do not update access times", "remove the option")
         case "dev", "suid":
             // libfuse's helper adds both to every call.
             guard tool == .mountFuse else { throw refusal("mounts are always nosuid and nodev", "remove the option") }

@@ -22,6 +22,7 @@ struct MountHelper {
         if let error = validate(arguments) {
             throw CommandFailure("mount", point.path, error, hint: "the options are those of `atoll mount --help`, without the dashes")
         }
+        if options.lacksGroup(of: point) { Terminal.error("warning: mount(8) has ignored group= in /etc/fstab; write gid= instead") }
     }
 
     /// mount(8) makes the source absolute if such a path exists, as when `nfs/share` is mounted on /nfs/share at boot.
