@@ -4,7 +4,7 @@
 set -eu
 here=$(cd "$(dirname "$0")" && pwd)
 PATH=$PATH:/usr/sbin:/sbin
-packages="systemd-sysv dbus kmod ifupdown fuse3"
+packages="systemd-sysv dbus kmod ifupdown fuse3 libpam-systemd tmux"
 
 fail() { echo "cannot create the disk image: $1" >&2; exit 1; }
 [ $# = 3 ] || fail "expected three arguments, DIST, CACHE and IMAGE"

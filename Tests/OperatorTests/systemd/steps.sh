@@ -98,6 +98,30 @@ EOF
     write /mnt/data/first
     write /mnt/share/first
     umount /mnt/data /mnt/share
+
+    # No unit requires these two.
+    mkdir /mnt/at-boot /mnt/by-hand
+    cat >>/etc/fstab <<EOF
+volume/data /mnt/at-boot fuse.atoll $options,$retry,commit-every=0,gid=4321,nodiratime 0 0
+volume/data /mnt/by-hand fuse.atoll $options,noauto,commit-every=0 0 0
+EOF
+    useradd --create-home trainer
+    install -m 644 content /srv/content
+    # Usage: job FILE. It takes a while to save its checkpoint there, and keeps nothing open until then.
+    install /dev/stdin /usr/local/bin/job <<'EOF'
+#!/bin/sh
+trap '' HUP
+trap 'trap "" TERM; sleep 5; cat /srv/content >"$1"; exit' TERM
+exec >/dev/null 2>&1
+cat /proc/self/cgroup >"/tmp/started-${1##*/}"
+while :; do sleep 1; done
+EOF
+}
+
+# start_job USER FILE: runs the job in tmux, in a login session of its own.
+start_job() {
+    su --login "$1" --command "tmux new-session -d job $2"
+    eventually grep user.slice "/tmp/started-${2##*/}"
 }
 
 check_hardening() {
@@ -149,6 +173,8 @@ normal_boot() {
     expect has atoll SubState running
     refute journalctl --quiet --boot --grep 'ordering cycle'
     check_mounted
+    eventually has /mnt/at-boot SubState mounted
+    expect test "$(stat -c %g /mnt/at-boot/first)" = 4321
     check_hardening
 
     echo "The node restarts after a kill, and no restart ends a mount"
@@ -175,6 +201,12 @@ normal_boot() {
     eventually has /mnt/on-demand ActiveState inactive
     expect cmp content /mnt/on-demand/automounted
 
+    echo "Jobs in tmux wait for SIGTERM"
+    install -d -o trainer /mnt/at-boot/jobs
+    start_job trainer /mnt/at-boot/jobs/checkpoint
+    su --login root --command "mount /mnt/by-hand"
+    start_job root /mnt/by-hand/checkpoint-of-root
+
     echo "Shutting down with uncommitted changes"
     systemctl start writer
     write /mnt/data/before-shutdown
@@ -189,11 +221,12 @@ cluster_stays_unreachable() {
     # No mount has reached the cluster in this boot, so none can have recovered a journal.
     echo "The shutdown committed all changes"
     eventually admin volume ls data
-    for name in before-shutdown at-stop automount-at-stop; do
+    for name in before-shutdown at-stop automount-at-stop jobs/checkpoint checkpoint-of-root; do
         expect stored volume data $name
     done
     expect stored nfs share at-stop
     refute logged -1 'mnt-*' 'Failed with result|Failed unmounting'
+    refute journalctl --quiet --boot -1 --grep 'ordering cycle'
 
     echo "Shutting down while the mounts retry"
 }

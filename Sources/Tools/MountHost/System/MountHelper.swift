@@ -42,6 +42,7 @@ struct MountHelper {
         while true {
             do {
                 let record = try await daemon.launch(["mount"] + arguments)
+                ShutdownOrder.establish(for: point, process: record.owner.pid)
                 if call.flags.contains("v") || lastMessage != nil { Terminal.line("\(record.source) is mounted at \(point.path)") }
                 return
             } catch let failure as MountDaemon.Failure {
