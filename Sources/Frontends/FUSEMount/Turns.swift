@@ -1,8 +1,6 @@
 import FileAPI
 import FileService
 
-typealias Turns = TurnQueue
-
 extension TurnQueue {
     func isTaken(_ number: UInt64) -> Bool { isTaken(.node(number)) }
 

@@ -1,4 +1,5 @@
 import FileAPI
+import FileService
 import NIOCore
 import Primitives
 import Synchronization
@@ -24,7 +25,7 @@ final class FileCache: Sendable {
     private let chunks: ChunkFolder
     private let totals = Mutex(Counts())
     private let locations = Mutex<(known: ChunkLocations, since: ContinuousClock.Instant)?>(nil)
-    private let turns = Turns()
+    private let turns = TurnQueue()
 
     init(beside chunks: ChunkFolder) { (folder, self.chunks) = (FileFolder(chunks.space), chunks) }
 

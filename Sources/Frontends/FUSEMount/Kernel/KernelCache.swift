@@ -1,4 +1,5 @@
 import FileAPI
+import FileService
 import Primitives
 import Synchronization
 
@@ -22,7 +23,7 @@ final class KernelCache: Sendable {
     let notify = Hook<@Sendable (UInt64, Staleness) async -> Void>()
     let probe = Hook<@Sendable (UInt64) async -> UInt64?>()
     private let inodes: Inodes
-    private let turns = Turns()
+    private let turns = TurnQueue()
     /// The latest invalidation of outgrown pages, by node.
     private let outgrown = Mutex<[UInt64: Flight]>([:])
     /// The names that `expireInBackground` has yet to begin, by directory. A directory has an entry for as long as its task runs.

@@ -20,7 +20,7 @@ final class FileWriter: Sendable {
     private let isVolume: Bool
     /// By node. This lock is taken before that of `inodes`.
     private let buffers = Mutex<[UInt64: WriteBehind]>([:])
-    private let flushes = Turns()
+    private let flushes = TurnQueue()
 
     init(_ calls: SessionCalls, _ inodes: Inodes, options: MountOptions) {
         (self.calls, self.inodes, isVolume) = (calls, inodes, options.kind == .volume)
