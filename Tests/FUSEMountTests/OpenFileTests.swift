@@ -114,6 +114,20 @@ import Testing
         #expect(try await text(try await open().handle) == "kept")
     }
 
+    @Test(arguments: ["never", "before the loss", "after the loss"]) func aRemovedMappedFileHasNoLossToReport(removed: String) async throws
+    {
+        let (number, open) = try await open()
+        if removed == "before the loss" { try await mount.remove(NodeTable.root, Array("f".utf8)) }
+        mount.inodes.with { table in
+            table.didWriteBack(number)
+            table.fail(number, .refused(.noSpace, "write", "the disk is full"))
+        }
+        if removed == "after the loss" { try await mount.remove(NodeTable.root, Array("f".utf8)) }
+        await mount.release(open)
+        let hasLoss: Bool = mount.inodes.with { $0.takeLoss() != nil }
+        #expect(hasLoss == (removed == "never"))
+    }
+
     /// A service that never syncs learns of the loss from its next write.
     @Test(.timeLimit(.minutes(1))) func aLogThatStaysOpen() async throws {
         let (number, open) = try await open()

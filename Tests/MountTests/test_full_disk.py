@@ -91,6 +91,8 @@ def test_acknowledged_writes_survive(disk, tmp_path, kind):
             wait_for(lambda: not accepts_writes())
             # Longer than the interval at which a mount flushes an open file.
             time.sleep(12)
+            # The kernel may write back SQLite's mapped -shm file at any time. By now the node refuses that.
+            subprocess.run(["sync", "--file-system", point], check=False)
         finally:
             run("mount", "-o", f"remount,size={AMPLE}", disk)
         wait_for(accepts_writes)

@@ -265,6 +265,10 @@ extension NodeTable {
         if bySync { opens.losses[number] = nil } else { opens.losses[number]?.wasReturned = true }
     }
 
+    /// An open file has lost its last name. If it is mapped, its loss no longer matters: it has kept its pages and refused opens, so no
+    /// program has read it without the lost bytes. SQLite removes its `-shm` file in this way.
+    mutating func didRemoveOpenFile(_ number: UInt64) { if nodes[number]?.use.isMapped == true { opens.losses[number] = nil } }
+
     /// A loss for a commit to report, preferably one that no program has seen.
     mutating func takeLoss() -> OpenFileTable.Loss? {
         let losses = exchange(&opens.losses, with: [:]).sorted { $0.key < $1.key }.map(\.value)

@@ -47,6 +47,10 @@ final class HiddenNames: Sendable {
         do throws(FileFailure) { open = try await lastNameOfOpenFile(place) } catch {
             guard error.code == .notFound, source != nil else { throw error }
         }
+        if let open, open.failure != nil, source == nil || open.inode != object {
+            try await calls.unlink(place, replacingBy: source, object: object, wrap: known.guarding)
+            return inodes.with { $0.didRemoveOpenFile(open.number) }
+        }
         guard let open, source == nil || open.inode != object else {
             do throws(FileFailure) { try await calls.unlink(place, replacingBy: source, object: object, wrap: known.guarding) } catch {
                 // The last close was quicker to remove it.
@@ -77,7 +81,12 @@ final class HiddenNames: Sendable {
         // Hidden names are unique, whatever their directory.
         func key(_ hidden: FilePath) -> Place { Place(parent: 0, name: hidden.name ?? []) }
         let hidden = removals.withLock { removals -> FilePath? in
-            guard let hidden = inodes.with({ $0[number]?.opens == 0 ? $0.unhide(number) : nil }) else { return nil }
+            let name = inodes.with { table -> FilePath? in
+                guard let node = table[number], node.opens == 0, node.hidden != nil else { return nil }
+                table.didRemoveOpenFile(number)
+                return table.unhide(number)
+            }
+            guard let hidden = name else { return nil }
             removals[key(hidden)] = Removal(node: number, hiddenIn: hidden.base)
             return hidden
         }
@@ -140,7 +149,8 @@ final class HiddenNames: Sendable {
             removals[place] = Removal(node: node.number)
             return node
         }
-        guard let node = found, node.type == .file, node.opens > 0, node.hidden == nil, node.failure == nil else { return nil }
+        guard let node = found, node.type == .file, node.opens > 0, node.hidden == nil else { return nil }
+        guard node.failure == nil || node.use.isMapped else { return nil }
         let now = try await calls.stat(place.parent, place.name)
         return now.inode == node.inode && now.links == 1 ? node : nil
     }
