@@ -108,6 +108,7 @@ def test_the_debian_package_declares_its_libraries_and_ships_no_configuration(de
         assert debian_root in path.parents or "swift" not in str(path)
     assert not [name for name in files(debian_root) if name.startswith(("etc/", "var/"))]
     assert (debian_root / "usr/share/atoll/node.yaml").read_text() == (REPOSITORY / "deploy/node.yaml").read_text()
+    assert "\nnet.ipv4.tcp_slow_start_after_idle = 0\n" in (debian_root / "usr/lib/sysctl.d/30-atoll.conf").read_text()
     run("md5sum", "--check", "DEBIAN/md5sums", cwd=debian_root)
 
 

@@ -37,7 +37,7 @@ def build(version: str, portable: Path, scratch: Path, output: Path, *, level: i
     script = f"{data}/scripts/atoll"
     files = {script: (portable / "bin/atoll").read_bytes()}
     for file in tree.files(portable):
-        if (name := str(file.relative_to(portable))) not in ("bin/atoll", tree.UNIT):
+        if (name := str(file.relative_to(portable))) not in ("bin/atoll", tree.UNIT, tree.SYSCTL):
             files[f"{data}/data/{name}"] = file.read_bytes()
     files |= _sdk_files(version, scratch)
     description = files[f"{info}/WHEEL"].decode().replace("Root-Is-Purelib: true", "Root-Is-Purelib: false")

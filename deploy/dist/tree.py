@@ -14,6 +14,7 @@ import notices
 import program
 
 UNIT = "lib/systemd/system/atoll.service"
+SYSCTL = "lib/sysctl.d/30-atoll.conf"
 LICENSE = "share/doc/atoll/LICENSE"
 NOTICES = "share/doc/atoll/THIRD-PARTY-NOTICES"
 COMPLETIONS = {
@@ -24,7 +25,7 @@ COMPLETIONS = {
 _MANUAL = "share/man/man1/atoll.1.gz"
 _SAMPLE = "share/atoll/node.yaml"
 _LIBRARIES = "lib/atoll/*.so*"
-_FILES = ["bin/atoll", UNIT, LICENSE, NOTICES, _MANUAL, _SAMPLE, *COMPLETIONS.values()]
+_FILES = ["bin/atoll", UNIT, SYSCTL, LICENSE, NOTICES, _MANUAL, _SAMPLE, *COMPLETIONS.values()]
 _OWN_DIRECTORIES = ["lib/atoll", "share/atoll", "share/doc/atoll"]
 
 
@@ -64,6 +65,7 @@ def stage(build: Build, directory: Path, *, prefix: str, bundles: Callable[[str]
     for path, content in build.help_files.items():
         write(directory / path, content)
     write(directory / LICENSE, (program.REPOSITORY / "LICENSE").read_bytes())
+    write(directory / SYSCTL, (program.REPOSITORY / "deploy/sysctl.conf").read_bytes())
     write(directory / _SAMPLE, (program.REPOSITORY / "deploy/node.yaml").read_bytes())
     unit = (program.REPOSITORY / "deploy/atoll.service").read_text(encoding="utf-8")
     write(directory / UNIT, unit.replace("/usr/local/", prefix.rstrip("/") + "/"))
