@@ -32,6 +32,8 @@ CLEANUP_STEP_SECONDS = 60
 STOP_SIGNALS = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
 NOBODY = 65534
 AS_NOBODY = ("setpriv", f"--reuid={NOBODY}", f"--regid={NOBODY}", "--clear-groups")
+# The shell becomes process 1, so all other processes and mounts end with it.
+ISOLATED = ("unshare", "--net", "--mount", "--pid", "--fork", "--kill-child", "--mount-proc")
 CLONE_NEWNS = 0x20000
 # Gives /dev/fuse the mode that udev would, on a machine without udev. Its argument is an empty directory.
 FUSE_FOR_ALL_USERS = """
@@ -141,13 +143,18 @@ def main() -> int:
     parser.add_argument("--checkout", type=Path, help="start in a partial copy of this checkout; the page must put its build on PATH")
     parser.add_argument("--venv", type=Path, help="put this virtual environment and `atoll` on PATH; Python images install nothing")
     parser.add_argument("--timeout", type=float, default=300, metavar="SECONDS", help="limit for all blocks together (default: 300)")
-    parser.add_argument("--unprivileged", action="store_true", help=f"if started by root, run the page as user {NOBODY}")
+    user = parser.add_mutually_exclusive_group()
+    user.add_argument("--unprivileged", action="store_true", help=f"if started by root, run the page as user {NOBODY}")
+    user.add_argument("--isolated", action="store_true", help="run in new network, mount and process namespaces; skipped without root")
     parser.add_argument("--update", action="store_true", help="replace the page's output where it differs from what was printed")
     arguments = parser.parse_args()
     if not (arguments.atoll.is_file() and os.access(arguments.atoll, os.X_OK)):
         parser.error(f"{arguments.atoll} is not an executable file")
     if arguments.venv and not (arguments.venv / "bin/python").exists():
         parser.error(f"{arguments.venv} is not a virtual environment")
+    if arguments.isolated and os.geteuid() != 0:
+        print(f"{arguments.page}: skipped, because only root can create its namespaces")
+        return 0
 
     for number in STOP_SIGNALS:
         signal.signal(number, interrupt)
@@ -180,7 +187,7 @@ def main() -> int:
         environment["SETUP"] = str(shutil.copytree(Path(__file__).with_name("setup"), folder / "setup"))
         if as_user:
             environment |= hand_to_nobody(folder)
-        shell = [*as_user, "bash", str(folder / "page.sh")]
+        shell = [*(ISOLATED if arguments.isolated else as_user), "bash", str(folder / "page.sh")]
         finds_build = arguments.checkout and not arguments.venv
         failure = run_shell(shell, folder / "work", environment if finds_build else environment | with_atoll, terminal, arguments.timeout)
         if failure is None and not (folder / "finished").exists():
@@ -193,7 +200,10 @@ def main() -> int:
     finally:
         for number in STOP_SIGNALS:
             signal.signal(number, signal.SIG_IGN)
-        clean = clean_up(folder, environment | with_atoll, as_user)
+        if arguments.isolated:
+            # The process ids that its clusters have recorded mean other processes here.
+            shutil.rmtree(folder)
+        clean = arguments.isolated or clean_up(folder, environment | with_atoll, as_user)
     if failure:
         print(f"{arguments.page}: {failure}", file=sys.stderr)
         return 1
