@@ -1,4 +1,4 @@
-"""The programs of trace_accuracy.py. Each function fills an input directory, and returns the command to run in a copy of it."""
+"""The programs of part_replays.py. Each function fills an input directory, and returns the command to run in a copy of it."""
 
 import io
 import os
