@@ -1,4 +1,4 @@
-# Two commands do everything: `make demo` and `make test`.
+# `make` lists the main targets, and docs/contributing.md describes the others.
 # SCRATCH may name a build folder outside the checkout, to keep what is built between checkouts.
 
 # SwiftPM orders compiler flags by hash seed; without this, alternating build and test recompiles
@@ -29,6 +29,10 @@ DEBUG_OPTIONS += $(addprefix -Xswiftc -Xfrontend -Xswiftc ,-sil-verify-none -dis
 endif
 DEBUG := --scratch-path $(SCRATCH)/debug $(DEBUG_OPTIONS)
 RELEASE := -c release --scratch-path $(SCRATCH)/release $(BUILD_OPTIONS)
+# The path of the program. The shell finds it when a recipe runs, because it exists only after the build.
+built = $$(./deploy/binary-path.sh $(SCRATCH)/$(1) $(1))
+RELEASE_ATOLL = $(call built,release)
+MEASURED_ATOLL = $(or $(ATOLL_BINARY),$(RELEASE_ATOLL))
 # Clang takes the C++ headers of the newest GCC that is installed. If there is none, choose the GCC of the system's C++ library.
 GCC_VERSION = $(or $(shell ls -v /usr/lib/gcc/$$(uname -m)-linux-gnu/*/crtbegin.o 2>/dev/null | tail -1 | cut -d / -f 6), \
     $(shell dpkg-query --show --showformat '$${Version}' libstdc++6 2>/dev/null | grep -o '^[0-9]*'))
@@ -41,7 +45,7 @@ OPTIONAL_PACKAGES := libmimalloc-dev
 # What the tests of NFS use as clients: the kernel's own, in a process, and libnfs. Without them those tests are skipped.
 # And the programs that the tests of mounts use unchanged; one that is missing is named and left out.
 TEST_PACKAGES := user-mode-linux socat kmod nfs-common netbase nfs4-acl-tools iproute2 libnfs-utils curl attr acl gcc git python3 python3-gdbm python3-flufl.lock python3-pip \
-    python3-setuptools-whl rsync sqlite3 flite patch binutils dpkg-dev patchelf groff-base zsh fish openssl bubblewrap xz-utils
+    python3-setuptools-whl rsync sqlite3 flite patch binutils dpkg-dev patchelf groff-base zsh fish openssl bubblewrap xz-utils haproxy
 # The browser that Tests/BrowserTests drives, and fonts for it. Without DejaVu, Debian's default font is a monospaced one.
 # Ubuntu's package of Chromium only installs a snap, which fails without a running snapd.
 BROWSER_PACKAGES := $(if $(shell grep -sx ID=ubuntu /etc/os-release),,chromium) fonts-dejavu-core fonts-liberation
@@ -55,17 +59,37 @@ DESTDIR ?=
 # The directory in which `make demo` and `make bench` create their temporary cluster; by default TMPDIR or /var/tmp.
 DEMO_DIR ?=
 
-.PHONY: demo test test-long build release packages test-packages check format format-check bench soak soak-mount fuzz mutants hashes record-hashes record-baseline check-baseline scenarios clean \
-    docs docs-check lint python-environment test-python test-browser test-client quick bench-python bench-dashboard bench-trees bench-follow \
-    install uninstall dist test-dist test-operator test-mounts test-containers test-kubernetes kubernetes-tests test-s3 test-upgrade bench-s3 \
-    bench-failures bench-weights bench-datasets bench-scaling bench-release bench-traces test-old-kernel pictures toolchain test-systemd
+.PHONY: help demo release install uninstall dist build quick test test-long bench docs docs-check pictures check format format-check lint \
+    test-python test-browser test-operator test-mounts test-client test-containers test-kubernetes kubernetes-tests test-s3 test-upgrade \
+    test-dist test-systemd test-old-kernel soak soak-mount fuzz scenarios mutants hashes record-hashes record-baseline check-baseline \
+    toolchain packages test-packages python-environment clean
+
+define HELP
+make demo        Build Atoll, start three regions on this machine, and compare both kinds of file system
+make install     Build Atoll and install it in PREFIX (default /usr/local)
+make dist        Build a Debian package, a tarball and a wheel in dist/
+make release     Build the optimised program
+make build       Build the debug program and the tests
+make quick T=X   Build and run one folder of Swift tests, such as T=Namespace
+make test        Run the tests that CI runs; JOBS="tidy cores" selects some
+make test-long   Run the tests with large counts, and the slow ones
+make format      Format the Swift sources
+make check       Check the formatting, and lint the Python code and the scripts
+make docs        Regenerate the command reference
+make bench       Run the benchmarks, and write their results into the manual
+make clean       Remove what was built
+
+docs/contributing.md describes the other targets.
+endef
+help:
+	@:$(info $(HELP))
 
 # `atoll demo`, with the release build or the program that ATOLL_BINARY names. DEMO_OPTIONS are passed to `atoll compare`.
 expanded = $(patsubst ~/%,$(HOME)/%,$(1))
 option = $(if $(2),$(1)='$(subst ','\'',$(call expanded,$(2)))')
 demo: $(if $(ATOLL_BINARY),,release)
 	@$(if $(DEMO_DIR),mkdir -p "$(call expanded,$(DEMO_DIR))")
-	"$(or $(ATOLL_BINARY),$$(./deploy/binary-path.sh $(SCRATCH)/release release))" demo $(strip $(call option,--report,$(REPORT)) \
+	"$(MEASURED_ATOLL)" demo $(strip $(call option,--report,$(REPORT)) \
 	    $(call option,--input,$(INPUT)) $(call option,--scratch,$(DEMO_DIR)) $(call option,--nodes-per-region,$(DEMO_NODES)) \
 	    $(call option,--seconds,$(DEMO_SECONDS)) $(if $(DEMO_OPTIONS),-- $(DEMO_OPTIONS)))
 
@@ -76,7 +100,7 @@ release: packages
 # Only the tests package the program that ATOLL_BINARY names. CHECKOUTS has the licences of its dependencies.
 PREBUILT := $(if $(filter test-dist test-systemd,$(MAKECMDGOALS)),$(ATOLL_BINARY))
 CHECKOUTS ?= $(firstword $(if $(PREBUILT),$(wildcard $(SCRATCH)/debug/checkouts)) $(SCRATCH)/release/checkouts)
-PACKAGED = "$(or $(PREBUILT),$$(./deploy/binary-path.sh $(SCRATCH)/release release))" --checkouts $(CHECKOUTS)
+PACKAGED = "$(or $(PREBUILT),$(RELEASE_ATOLL))" --checkouts $(CHECKOUTS)
 install: release
 	@./deploy/install-packages.sh $(DIST_PACKAGES)
 	./deploy/dist/package.py install $(PACKAGED) --prefix '$(PREFIX)' --destdir '$(DESTDIR)'
@@ -111,7 +135,7 @@ test: build test-packages python-environment
 # Tests that start processes use the release build, or the program that ATOLL_BINARY names.
 test-long: build test-packages python-environment $(if $(ATOLL_BINARY),,release)
 	@./deploy/install-packages.sh --optional postgresql
-	ATOLL_TEST_LONG=1 ATOLL_BINARY=$(or $(ATOLL_BINARY),$$(./deploy/binary-path.sh $(SCRATCH)/release release)) ./Tests/CI/test.sh $(SCRATCH) $(JOBS)
+	ATOLL_TEST_LONG=1 ATOLL_BINARY=$(MEASURED_ATOLL) ./Tests/CI/test.sh $(SCRATCH) $(JOBS)
 
 # The tests of one target, such as `make quick T=HTTPAPI`. FILTER chooses among them.
 quick: packages $(FRONTEND)
@@ -121,7 +145,7 @@ quick: packages $(FRONTEND)
 ifdef ATOLL_BINARY
 TESTED_ATOLL := $(ATOLL_BINARY)
 else
-TESTED_ATOLL = $$(./deploy/binary-path.sh $(SCRATCH)/debug debug)
+TESTED_ATOLL = $(call built,debug)
 docs docs-check test-python test-browser test-operator test-mounts test-client test-containers test-s3 test-upgrade: build test-packages
 # A goal that builds checks the toolchain before it installs anything.
 python-environment test-packages: $(if $(filter-out lint python-environment test-packages,$(MAKECMDGOALS)),toolchain)
@@ -131,18 +155,15 @@ endif
 docs:
 	./docs/tools/cli_reference.py "$(TESTED_ATOLL)"
 
-# Tests the checkers, checks links, length and the command reference, and runs some pages against real clusters.
+# Tests the tools that check and write pages, checks links, length and the command reference, and runs the pages against real clusters.
 docs-check: python-environment
 	python3 -m unittest discover --quiet --start-directory docs/tools
+	python3 -m unittest discover --quiet --start-directory Tests/Benchmarks
 	./docs/tools/check_links.py
 	./docs/tools/check_length.py
 	./docs/tools/cli_reference.py --check "$(TESTED_ATOLL)"
-	./docs/tools/run_start.py "$(TESTED_ATOLL)"
-	./docs/tools/run_start.py "$(TESTED_ATOLL)" --page docs/guides/latency.md --timeout 900
-	./docs/tools/run_start.py "$(TESTED_ATOLL)" --page docs/guides/undo.md
-	./docs/tools/run_start.py "$(TESTED_ATOLL)" --page docs/guides/migrate.md --checkout . --venv $(SCRATCH)/sdk/venv --timeout 900
 	./deploy/install-packages.sh python3-venv
-	./docs/tools/run_start.py "$(TESTED_ATOLL)" --page README.md --checkout . --unprivileged
+	./docs/tools/check_pages.py "$(TESTED_ATOLL)" --venv $(SCRATCH)/sdk/venv --jobs 2
 
 # The Python SDK's tests and examples, against real clusters. PYTEST_ARGS chooses among them.
 PYTEST_ARGS ?=
@@ -165,8 +186,8 @@ test-mounts: python-environment test-packages
 # Concurrent operations on a volume's mount, checked against a model: OPERATIONS without faults, and as many with node kills.
 # Then the scenarios with several hosts: OPERATIONS each with one and with three nodes a region, and a fifth as many with node kills.
 OPERATIONS ?= 500000
-CHECK_MOUNT = $$(./deploy/binary-path.sh $(SCRATCH)/release release) check mount --threads 8 --kind volume --operations $(OPERATIONS)
-CHECK_HOSTS = $$(./deploy/binary-path.sh $(SCRATCH)/release release) check mount --hosts --seed $(SEED)
+CHECK_MOUNT = $(RELEASE_ATOLL) check mount --threads 8 --kind volume --operations $(OPERATIONS)
+CHECK_HOSTS = $(RELEASE_ATOLL) check mount --hosts --seed $(SEED)
 soak-mount: release
 	$(CHECK_MOUNT) --seed $(SEED)
 	$(CHECK_MOUNT) --seed $(SEED) --faults 2
@@ -178,7 +199,7 @@ soak-mount: release
 # Short rounds of `atoll check mount` on Debian's Linux 6.1, under User-Mode Linux. MODES chooses among histories, threads and hosts.
 MODES ?=
 test-old-kernel: release test-packages
-	./Tests/MountTests/old-kernel.sh $$(./deploy/binary-path.sh $(SCRATCH)/release release) $(MODES)
+	./Tests/MountTests/old-kernel.sh $(RELEASE_ATOLL) $(MODES)
 
 # A package outside the checkout that depends on AtollClient by git URL.
 test-client: toolchain
@@ -196,7 +217,7 @@ test-kubernetes: python-environment
 # The image has the package of `make dist`, or else one made of ATOLL_BINARY.
 ifndef ATOLL_BINARY
 kubernetes-tests: dist
-kubernetes-tests: TESTED_ATOLL = $$(./deploy/binary-path.sh $(SCRATCH)/release release)
+kubernetes-tests: TESTED_ATOLL = $(RELEASE_ATOLL)
 kubernetes-tests: export ATOLL_DIST = dist
 endif
 kubernetes-tests:
@@ -225,70 +246,23 @@ lint: python-environment
 	./docs/tools/lint.sh $(SCRATCH)/sdk
 	./Tests/CI/lint.sh $(SCRATCH)/sdk
 
-# The SDK's transfers beside the command line's, and the cost of a function call.
-bench-python: release python-environment
-	$(SCRATCH)/sdk/venv/bin/python Tests/Benchmarks/bench_python.py $$(./deploy/binary-path.sh $(SCRATCH)/release release)
-
-# The longest pause of a mount's writes under each fault. Needs root and nft. BENCH_ARGS takes --rows, --limit and --on-leader.
-bench-failures: release
-	python3 Tests/Benchmarks/bench_failures.py $$(./deploy/binary-path.sh $(SCRATCH)/release release) $(BENCH_ARGS)
-
-# The time to the dashboard's first page of a long list and of a large directory.
-bench-dashboard: release python-environment test-packages
-	ATOLL_BINARY=$$(./deploy/binary-path.sh $(SCRATCH)/release release) PYTHONPATH=Tests/PythonSDKTests \
-	    $(SCRATCH)/sdk/venv/bin/python Tests/BrowserTests/bench_first_page.py
-
 # The manual's pictures: the report that `make demo` wrote, a sweep, and the dashboard.
 pictures: release python-environment test-packages
-	ATOLL_BINARY=$$(./deploy/binary-path.sh $(SCRATCH)/release release) PYTHONPATH=Tests/PythonSDKTests \
+	ATOLL_BINARY=$(RELEASE_ATOLL) PYTHONPATH=Tests/PythonSDKTests \
 	    $(SCRATCH)/sdk/venv/bin/python Tests/BrowserTests/readme_pictures.py $(REPORT)/report.html docs/images
 
-# Cold reads and the S3 gateway against MinIO. Needs micromamba. BENCH_ARGS takes --part, --size and --rounds.
-bench-s3: release python-environment
-	./Tests/S3Tests/tools.sh $(SCRATCH)/s3-tools
-	S3_TOOLS=$(SCRATCH)/s3-tools $(SCRATCH)/sdk/venv/bin/python Tests/Benchmarks/bench_s3.py \
-	    $$(./deploy/binary-path.sh $(SCRATCH)/release release) $(BENCH_ARGS)
-
-# The delay until a follower shows a new version. BENCH_ARGS takes --rounds, --files and --kib.
-bench-follow: release python-environment
-	$(SCRATCH)/sdk/venv/bin/python Tests/Benchmarks/bench_follow.py $$(./deploy/binary-path.sh $(SCRATCH)/release release) $(BENCH_ARGS)
-
-# Saving and loading model weights. Needs root. BENCH_ARGS takes --part (speed, cache, delta or memory), --directory and sizes; see --help.
-bench-weights: release
-	python3 Tests/Benchmarks/bench_weights.py $$(./deploy/binary-path.sh $(SCRATCH)/release release) $(BENCH_ARGS)
-
-# Storing and reading a training set. Needs root. BENCH_ARGS takes --on (local, volume or nfs), --directory, --rounds and sizes; see --help.
-bench-datasets: release
-	python3 Tests/Benchmarks/bench_datasets.py $$(./deploy/binary-path.sh $(SCRATCH)/release release) $(BENCH_ARGS)
-
-# Read rates with three and six nodes, as multiples of one node's limited link. Needs root and tc. BENCH_ARGS takes --mbit, --mib and --nodes.
-bench-scaling: release
-	python3 Tests/Benchmarks/bench_scaling.py $$(./deploy/binary-path.sh $(SCRATCH)/release release) $(BENCH_ARGS)
-
-# From a tag to a loaded model in another region. Needs root. BENCH_ARGS takes --model and --rounds.
-bench-release: release python-environment
-	$(SCRATCH)/sdk/venv/bin/python Tests/Benchmarks/bench_release.py $$(./deploy/binary-path.sh $(SCRATCH)/release release) $(BENCH_ARGS)
-
-# Replayed traces of five real programs beside their live runs. Needs FUSE. BENCH_ARGS takes --only, --runs, --keep and --replay-only.
-bench-traces: release python-environment test-packages
-	$(SCRATCH)/sdk/venv/bin/python Tests/Benchmarks/trace_accuracy.py $$(./deploy/binary-path.sh $(SCRATCH)/release release) $(BENCH_ARGS)
-
-# Trees of small files: put and get, git status, and a million files. Needs root.
-bench-trees: release
-	for part in transfer git scale; do \
-	    python3 Tests/Benchmarks/bench_trees.py $$(./deploy/binary-path.sh $(SCRATCH)/release release) $$part || exit 1; \
-	done
-
-# Every figure of docs/benchmarks.md that is measured on this machine, beside its aim. BENCH_PARTS chooses.
-bench: release
-	ATOLL=$$(./deploy/binary-path.sh $(SCRATCH)/release release) BENCH_DIR=$(DEMO_DIR) REPORT=$(REPORT) \
-	    REVISION=$$(git describe --always --dirty 2>/dev/null || echo unknown) ./Tests/Benchmarks/bench.sh
+# The benchmarks, with the release build or the program that ATOLL_BINARY names. Needs root. See docs/benchmarks.md.
+# PARTS names some of them, and QUICK=1 only tests them. The MinIO that `make test-s3` has installed counts as a peer.
+bench: $(if $(ATOLL_BINARY),,release) python-environment test-packages
+	PATH="$$PATH:$(abspath $(SCRATCH))/s3-tools/bin" $(SCRATCH)/sdk/venv/bin/python -B Tests/Benchmarks/bench.py "$(MEASURED_ATOLL)" \
+	    $(PARTS) $(if $(filter 1,$(QUICK)),--quick) --results $(SCRATCH)/bench.json $(call option,--report,$(REPORT)) \
+	    $(call option,--scratch,$(DEMO_DIR))
 
 # Random worlds under virtual time, from seed SEED on, until one breaks a promise.
 SEEDS ?= 1000
 SEED ?= 1
 soak: release hashes
-	$$(./deploy/binary-path.sh $(SCRATCH)/release release) simulate swarm --seed $(SEED) --seeds $(SEEDS) --until-failure
+	$(RELEASE_ATOLL) simulate swarm --seed $(SEED) --seeds $(SEEDS) --until-failure
 
 # Coverage-guided fuzzing of what reads bytes from outside, for FUZZ_SECONDS each; fuzz.sh describes the targets.
 FUZZ_SECONDS ?= 300
@@ -299,30 +273,30 @@ fuzz: packages
 
 # Every scenario that ships, once: the tests run the shorter ones.
 scenarios: release
-	@atoll=$$(./deploy/binary-path.sh $(SCRATCH)/release release); for file in simulations/scenarios/*.yaml; do \
+	@atoll=$(RELEASE_ATOLL); for file in simulations/scenarios/*.yaml; do \
 	    $$atoll simulate "$$file" --seed $(SEED) || exit 1; done
 
 # How many seeds it takes until the checkers see each fault that is built in on purpose.
 mutants: release hashes
-	$$(./deploy/binary-path.sh $(SCRATCH)/release release) simulate swarm --mutants --seeds 10000
+	$(RELEASE_ATOLL) simulate swarm --mutants --seeds 10000
 
 # A release build comes to the trace hashes that are recorded, as the tests look in a debug build; record-hashes
 # writes them anew after a change of what runs do.
 hashes: release
-	$$(./deploy/binary-path.sh $(SCRATCH)/release release) simulate hashes
+	$(RELEASE_ATOLL) simulate hashes
 
 record-hashes: release
-	$$(./deploy/binary-path.sh $(SCRATCH)/release release) simulate hashes --record
+	$(RELEASE_ATOLL) simulate hashes --record
 
 # Proves that a refactoring changes no behaviour: record the hashes of SEEDS seeds and all scenarios before it, and check them after it.
 BASELINE ?= $(SCRATCH)/baseline-hashes.txt
 record-baseline: release
 	{ seq -f 'swarm - - %.0f 0' $(SEEDS); seq -f 'mount-failover - - %.0f 0' 2 50; \
 	    for file in simulations/scenarios/*.yaml; do echo "$$(basename "$$file" .yaml) - - 1 0"; done; } > $(BASELINE)
-	$$(./deploy/binary-path.sh $(SCRATCH)/release release) simulate hashes --hashes $(BASELINE) --record
+	$(RELEASE_ATOLL) simulate hashes --hashes $(BASELINE) --record
 
 check-baseline: release
-	$$(./deploy/binary-path.sh $(SCRATCH)/release release) simulate hashes --hashes $(BASELINE)
+	$(RELEASE_ATOLL) simulate hashes --hashes $(BASELINE)
 
 toolchain:
 	@./deploy/check-toolchain.sh
@@ -351,4 +325,4 @@ clean:
 	[ ! -d $(SCRATCH)/kubernetes ] || ./Tests/Kubernetes/cluster/down.sh $(SCRATCH)/kubernetes
 	rm -rf $(SCRATCH)/debug $(SCRATCH)/release $(SCRATCH)/fuzz $(SCRATCH)/sdk $(SCRATCH)/client \
 	    $(SCRATCH)/test-logs $(SCRATCH)/dist-roots $(SCRATCH)/container-tools $(SCRATCH)/first-release $(SCRATCH)/promtool \
-	    $(SCRATCH)/previous-release $(SCRATCH)/latest-release $(SCRATCH)/s3-tools $(SCRATCH)/kubernetes dist
+	    $(SCRATCH)/previous-release $(SCRATCH)/latest-release $(SCRATCH)/s3-tools $(SCRATCH)/kubernetes $(SCRATCH)/bench.json dist
