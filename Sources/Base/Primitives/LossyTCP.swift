@@ -1,7 +1,7 @@
 internal import DequeModule
 
 /// The timing of one direction of a Linux TCP connection over a link with random packet loss. The link shaper of a local cluster and
-/// the simulator share it, so that they agree with each other and with the kernel (docs/benchmarks.md).
+/// the simulator share it, so that they agree with each other and with the kernel (docs/internals/simulation.md).
 ///
 /// It follows each segment through slow start (RFC 5681), CUBIC (RFC 9438) and loss recovery (RFC 8985, RFC 6298). A segment's fate is
 /// drawn when it is sent. Acknowledgements are never lost, and retransmissions use no link capacity. The arithmetic needs no function of
