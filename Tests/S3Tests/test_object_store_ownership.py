@@ -1,4 +1,4 @@
-"""A node that starts on the wrong data directory must leave its bucket alone (docs/guides/recover.md)."""
+"""A node that starts on the wrong data directory must leave its bucket alone (docs/reference/recovery.md)."""
 
 import contextlib
 import os
