@@ -136,4 +136,13 @@ struct ObjectKey: Hashable, Comparable, Sendable {
     let inode: InodeID
     static func < (a: Self, b: Self) -> Bool { (a.filesystem, a.inode) < (b.filesystem, b.inode) }
     var path: FilePath { FilePath(base: inode, components: []) }
+    var handle: FileHandle { .object(filesystem, inode) }
+    func path(of name: [UInt8]) -> FilePath { FilePath(base: inode, components: [name]) }
+}
+
+extension FileHandle {
+    /// Nil for a directory of the pseudo file system.
+    var key: ObjectKey? {
+        if case .object(let filesystem, let inode) = self { ObjectKey(filesystem: filesystem, inode: inode) } else { nil }
+    }
 }

@@ -38,8 +38,6 @@ struct Delegations: Sendable {
     /// Asked for, and not told to the client yet. A client is given one of a file at most: would it get another, it would return one,
     /// and rely on what the leader does not know of.
     var grants: [UInt64: (file: ClientFile, writes: Bool)] = [:]
-    /// Files that the leader has just refused, and until when it is not asked again: each question is a way to it.
-    var refused: [ObjectKey: Instant] = [:]
     var watches: [ExportID: Watch] = [:]
     /// On their way back to the leader, and to be tried again.
     var returning: [CallID: Return] = [:]
@@ -49,9 +47,6 @@ struct Delegations: Sendable {
     /// Connections to clients of 4.0.
     var dialled: [ConnectionID: ClientID] = [:]
     var nextDialled: UInt64 = 1
-    /// For reading, and for writing.
-    var opened = OpenedBefore()
-    var written = OpenedBefore()
     var figures = NFSDelegationFigures()
 }
 

@@ -46,6 +46,7 @@ struct NFSStateRecord: Sendable {
     /// What is to be given back when it ends.
     var held: LockPlace? { isInDoubt || !ranges.isEmpty ? lock.map { LockPlace(object: object, name: $0) } : nil }
 
+    var writes: Bool { access & NFSShare.write != 0 }
     var isLock: Bool { if case .lock = kind { true } else { false } }
 }
 
@@ -105,9 +106,7 @@ struct RangeSet: Hashable, Sendable {
     }
 }
 
-extension NFSState {
-    var verifier: [UInt8] { verifier(losses) }
-
+extension ServerState {
     func verifier(_ losses: UInt32) -> [UInt8] {
         var writer = XDRWriter()
         writer.write(boot)
@@ -128,12 +127,14 @@ extension NFSState {
         return state
     }
 
+    mutating func takeStateNumber() -> UInt64 {
+        defer { nextState += 1 }
+        return nextState
+    }
+
     /// The number that the next state of this operation has.
     mutating func stateNumber(_ run: inout CompoundRun) -> UInt64 {
-        if run.reserved == nil {
-            run.reserved = nextState
-            nextState += 1
-        }
+        if run.reserved == nil { run.reserved = takeStateNumber() }
         return run.reserved!
     }
 
@@ -209,24 +210,23 @@ extension NFSState {
             if state.kind == .delegation { ended(delegation: state) }
             unreserve(state.reservations)
             for lock in lockStates.removeValue(forKey: number) ?? [] { release(lock) }
-            guard var object = objects[state.object] else { return }
-            object.opens.removeAll { $0 == number }
-            objects[state.object] = object
+            objects[state.object]?.opens.removeAll { $0 == number }
             closeIfUnused(state.object)
         }
     }
 
+    func isOpenForWriting(_ key: ObjectKey) -> Bool { objects[key]?.opens.contains { states[$0]?.writes == true } ?? false }
+
     /// Handles that no open needs any more are closed behind everybody's back. What was not committed is written all the same.
     mutating func closeIfUnused(_ key: ObjectKey) {
         guard var object = objects[key] else { return }
-        let writes = object.opens.contains { (states[$0]?.access ?? 0) & NFSShare.write != 0 }
-        if !writes, let writer = object.writer {
-            let call = post(.file(writer.user, .close(handle: writer.handle, abandon: false), payload: []))
+        if !isOpenForWriting(key), let writer = object.writer {
+            let call = postClose(writer, abandon: false)
             if object.pending != nil { closing[call] = key }
             object.writer = nil
         }
         if object.opens.isEmpty, let reader = object.reader {
-            post(.file(reader.user, .close(handle: reader.handle, abandon: false), payload: []))
+            postClose(reader, abandon: false)
             object.reader = nil
         }
         objects[key] = object.opens.isEmpty && !closing.values.contains(key) ? nil : object
@@ -236,10 +236,48 @@ extension NFSState {
     mutating func lost(_ key: ObjectKey) {
         losses &+= 1
         guard var object = objects[key] else { return }
-        if let writer = object.writer { post(.file(writer.user, .close(handle: writer.handle, abandon: true), payload: [])) }
+        if let writer = object.writer { postClose(writer, abandon: true) }
         object.writer = nil
         object.pending = nil
         object.lossesInARow += 1
         objects[key] = object.opens.isEmpty ? nil : object
     }
+
+    /// What was written is in the file, durable as its kind promises. Where it was lost instead, the verifier is another
+    /// afterwards, and clients send again what they have not seen committed.
+    mutating func settle(_ key: ObjectKey, _ run: inout CompoundRun, _ step: Int) throws(Stop) {
+        if run.answers[step] == nil {
+            guard let object = objects[key], let pending = object.pending else { return }
+            try requireNotClosing(key)
+            guard let writer = object.writer else { return }
+            try requireReturned(key, run.client)
+            run.settling = pending.last
+            run.handle = run.handle ?? writer
+        }
+        let operation = FileOperation.sync(handle: run.handle!.handle)
+        switch try attempt(&run, step, run.handle!.user, operation) {
+        case .success(let answer):
+            guard let last = run.settling else { return }
+            run.settling = nil
+            if objects[key]?.pending?.last == last { objects[key]?.pending = nil }
+            objects[key]?.lossesInARow = 0
+            forgetAttributes(of: key, &run)
+            if case .attributes(let now) = answer.value { run.changed[key.handle] = now }
+        case .failure(let failure):
+            // Its handle goes on to fail.
+            if objects[key]?.writer == run.handle { lost(key) }
+            switch failure.code {
+            case .ioError, .badHandle, .stale:
+                guard mayBeSentAgain(key) else { throw .status(.io) }
+            default: throw .status(NFSStatus(failure))
+            }
+        }
+    }
+
+    /// A handle that is being closed in the background may hold acknowledged writes. Nothing may overtake them through another handle.
+    func requireNotClosing(_ key: ObjectKey) throws(Stop) {
+        guard !closing.values.contains(key) else { throw .status(.delay) }
+    }
+
+    func mayBeSentAgain(_ key: ObjectKey) -> Bool { (objects[key]?.lossesInARow ?? 0) <= 3 }
 }

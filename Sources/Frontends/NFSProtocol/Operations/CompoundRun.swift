@@ -136,6 +136,8 @@ struct CompoundRun: Sendable {
     /// Of 4.1 on: whose session it is in.
     var client: ClientID? { slot?.session.client }
 
+    var principal: ClientRecord.Principal { ClientRecord.Principal(flavor: credential.flavor, user: credential.user) }
+
     /// Bytes of the reply so far, with the head of the current result and an error after it.
     var size: Int { partBytes + results.bytes.count + 64 + tag.count }
 
@@ -222,4 +224,42 @@ struct CompoundRun: Sendable {
         head.write(fixed: results.bytes)
         return [head.bytes]
     }
+
+    /// §16.2.3.1.2: another current handle ends the current stateid.
+    mutating func setCurrent(_ handle: FileHandle) { (current, currentState) = (handle, nil) }
+
+    /// Writes a stateid to the result, and makes it the current one.
+    mutating func returnState(_ id: StateID) {
+        id.encode(to: &body)
+        currentState = id
+    }
+
+    func knownChange(of directory: ObjectKey) -> UInt64? { known[directory.handle].map { $0.changeID << 16 } }
+    func isReadOnly(_ filesystem: ExportID) -> Bool { caller.readsOnly || filesystem.isReadOnly }
+    /// The session for changes of content. The cluster clears a file's set-id bits in the same step, unless root makes the change.
+    func changer(_ filesystem: ExportID) -> SeamUser { caller.isRoot ? filesystem.rootUser : filesystem.nobodyUser }
+}
+
+extension FileHandle? {
+    func required() throws(Stop) -> FileHandle {
+        guard let self else { throw .status(.nofilehandle) }
+        return self
+    }
+
+    /// Requires an object of a file system.
+    func object(orElse status: NFSStatus) throws(Stop) -> ObjectKey {
+        guard let key = try required().key else { throw .status(status) }
+        return key
+    }
+
+    /// The same, for an operation that changes it.
+    func changeable(orElse status: NFSStatus = .rofs) throws(Stop) -> ObjectKey {
+        let key = try object(orElse: status)
+        guard !key.filesystem.isReadOnly else { throw .status(.rofs) }
+        return key
+    }
+}
+
+extension FileAttributes {
+    func requireDirectory() throws(Stop) { if type != .directory { throw .status(type == .symlink ? .symlink : .notdir) } }
 }

@@ -46,6 +46,10 @@ package struct ExportID: Hashable, Comparable, Sendable {
     package var isVolume: Bool { id.kind == .volume }
     /// It goes on to its next version by itself.
     package var follows: Bool { isReadOnly && version == nil }
+    /// The server's own session: reads, open files and locks. A change names its caller; there is no session for each user, because a
+    /// client can claim any number of them.
+    var rootUser: SeamUser { SeamUser(filesystem: self, user: 0, group: 0) }
+    var nobodyUser: SeamUser { SeamUser(filesystem: self, user: RPCCredential.nobody, group: RPCCredential.nobody) }
     /// Two numbers that no other export has.
     var numbers: (UInt64, UInt64) {
         if isWorkingCopy { return (id.high, id.low ^ SeededGenerator.mix(.max)) }

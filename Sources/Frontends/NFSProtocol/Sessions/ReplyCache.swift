@@ -78,27 +78,3 @@ struct ReplyCache: Sendable {
         return ended.others
     }
 }
-
-extension NFSState {
-    /// False where a request has come before, over another connection: it is answered as it was then, or will be.
-    mutating func isNew(_ run: inout CompoundRun, _ call: RPCCall) -> Bool {
-        guard run.minor == 0 else { return true }
-        let request = ReplyCache.Request(call, from: addresses[run.connection] ?? "")
-        switch replies.begin(request, on: run.connection, now: now, limits) {
-        case .new(let isFirst):
-            if isFirst { run.request = request }
-            return true
-        case .underWay: return false
-        case .answered(let reply):
-            send([reply], run.transaction, on: run.connection)
-            return false
-        }
-    }
-
-    /// Keeps the reply, where the request may have changed something, and sends it to all who wait for it.
-    mutating func answerAgain(_ run: CompoundRun, _ parts: [any OpaqueBytes]) {
-        guard let request = run.request else { return }
-        let others = replies.end(request, reply: run.mayHaveChanged ? parts.joined() : nil, now: now, limits)
-        for connection in others { send(parts, run.transaction, on: connection) }
-    }
-}

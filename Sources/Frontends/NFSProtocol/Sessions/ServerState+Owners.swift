@@ -1,7 +1,6 @@
 import Primitives
 
-// Minor version 0 (RFC 7530): clients that name themselves by SETCLIENTID, and owners whose requests are counted one by one, in the
-// place of sessions.
+// Minor version 0 (RFC 7530): owners whose requests are counted one by one, in the place of sessions.
 
 /// An open owner or a lock owner of a client, whose requests come one after the other (RFC 7530 §9.1.7).
 struct OwnerKey: Hashable, Sendable {
@@ -25,18 +24,7 @@ struct OwnerRecord: Sendable {
     var closed: UInt64?
 }
 
-extension NFSState {
-    mutating func performOfZero(_ number: UInt32, _ run: inout CompoundRun, _ arguments: inout Arguments) throws(Stop) {
-        switch number {
-        case 20: try confirmOpen(&run, &arguments)
-        case 30: try renew(&run, &arguments)
-        case 35: try setClientID(&run, &arguments)
-        case 36: try confirmClientID(&run, &arguments)
-        case 39: try releaseLockOwner(&run, &arguments)
-        default: throw .status(.opIllegal)
-        }
-    }
-
+extension ServerState {
     /// The client of a request: that of its session, in 4.0 the one it names.
     mutating func client(_ named: ClientID, _ run: inout CompoundRun) throws(Stop) -> ClientID {
         if run.minor > 0 {
@@ -50,92 +38,6 @@ extension NFSState {
         try confirmRegistrations(named, &run)
         guard clients[named] != nil else { throw .status(.expired) }
         return named
-    }
-
-    // MARK: Clients
-
-    /// The cases of RFC 7530 §16.33.5.
-    private mutating func setClientID(_ run: inout CompoundRun, _ arguments: inout Arguments) throws(Stop) {
-        let verifier = Array(try arguments.fixed(8))
-        let owner = Array(try arguments.opaque(limit: 1_024))
-        let program = try arguments.uint32()
-        let path = CallbackPath(
-            network: try arguments.opaque(limit: 128), address: try arguments.opaque(limit: 128), program: program,
-            ident: try arguments.uint32(), from: addresses[run.connection] ?? "")
-        let principal = principal(run)
-        let confirmed = owners[owner]?.confirmed.flatMap { clients[$0] }
-        if isTaken(owner, from: principal) {
-            var holder = XDRWriter()
-            holder.write("tcp")
-            holder.write("")
-            throw .result(.clidInuse, holder.bytes)
-        }
-        // Each SETCLIENTID replaces the owner's unconfirmed one.
-        if let confirmed { clients[confirmed.id]?.nextConfirmation = nil }
-        let id: ClientID
-        if let confirmed, confirmed.verifier == verifier, confirmed.principal == principal, confirmed.minor == 0 {
-            if let unconfirmed = owners[owner]?.unconfirmed { end(unconfirmed) }
-            // Only its address for calls may be another.
-            id = confirmed.id
-        } else {
-            id = try admit(owner, verifier, principal, minor: 0)
-        }
-        // Calls would go in the clear.
-        clients[id]!.nextPath = secured.contains(run.connection) ? nil : path
-        nextSession += 1
-        let confirmation: UInt64 = UInt64(boot) << 32 | nextSession & 0xffff_ffff
-        clients[id]!.nextConfirmation = confirmation
-        run.body.write(id.rawValue)
-        run.body.write(confirmation)
-    }
-
-    private mutating func confirmClientID(_ run: inout CompoundRun, _ arguments: inout Arguments) throws(Stop) {
-        let id = ClientID(rawValue: try arguments.uint64())
-        let confirmation = try arguments.uint64()
-        guard let client = clients[id], client.minor == 0 else { throw .status(.staleClientid) }
-        let isRetransmission = client.confirmation == confirmation
-        guard isRetransmission || client.nextConfirmation == confirmation else { throw .status(.staleClientid) }
-        guard client.principal == principal(run), !isTaken(client.owner, from: client.principal) else { throw .status(.clidInuse) }
-        renew(id)
-        guard !isRetransmission else { return }
-        clients[id]!.confirmation = confirmation
-        clients[id]!.nextConfirmation = nil
-        confirm(id)
-        takeNextPath(of: id)
-    }
-
-    private mutating func renew(_ run: inout CompoundRun, _ arguments: inout Arguments) throws(Stop) {
-        let id = try client(ClientID(rawValue: try arguments.uint64()), &run)
-        // The lease is renewed all the same.
-        if isPathDown(id) { throw .status(.cbPathDown) }
-    }
-
-    private mutating func releaseLockOwner(_ run: inout CompoundRun, _ arguments: inout Arguments) throws(Stop) {
-        let id = try client(ClientID(rawValue: try arguments.uint64()), &run)
-        let owner = Array(try arguments.opaque(limit: 1_024))
-        let mine = (clients[id]?.states ?? []).filter { states[$0]?.isLock == true && states[$0]?.owner == owner }
-        guard !mine.contains(where: { states[$0]?.ranges.isEmpty == false }) else { throw .status(.locksHeld) }
-        for state in mine.sorted() { release(state) }
-        counted[OwnerKey(client: id, name: owner, locks: true)] = nil
-    }
-
-    // MARK: Owners
-
-    func needsConfirmation(_ asked: OpenArguments, _ client: ClientID, _ run: CompoundRun) -> Bool {
-        run.minor == 0 && counted[OwnerKey(client: client, name: asked.owner, locks: false)]?.isConfirmed != true
-    }
-
-    private mutating func confirmOpen(_ run: inout CompoundRun, _ arguments: inout Arguments) throws(Stop) {
-        let given = try arguments.stateID()
-        let sequence = try arguments.uint32()
-        let key = try object(run.current, orElse: .badStateid)
-        try checkOwner(of: given, sequence, &run)
-        guard var state = try state(given, key, &run), state.kind == .open else { throw .status(.badStateid) }
-        state.sequence = state.sequence &+ 1
-        state.isUnconfirmed = false
-        states[state.number] = state
-        counted[OwnerKey(client: state.client, name: state.owner, locks: false)]?.isConfirmed = true
-        id(of: state).encode(to: &run.body)
     }
 
     /// A request of the owner of a state. In 4.1 its slot has taken care of the order.

@@ -39,14 +39,14 @@ struct Reservations: Sendable {
     }
 }
 
-extension NFSState {
+extension ServerState {
     // MARK: Opens
 
     /// Before a client's first denial, and before anything is made for it: all opens at other nodes are known. They stay so for as long as
     /// it is registered.
     mutating func requireOthersTold(_ client: ClientID, _ filesystem: ExportID, _ run: inout CompoundRun, _ step: Int) throws(Stop) {
         guard clients[client]?.registrations[filesystem]?.knowsOthers == false else { return }
-        switch try attempt(&run, step, own(filesystem), .client(.share(.requireTold))) {
+        switch try attempt(&run, step, filesystem.rootUser, .client(.share(.requireTold))) {
         case .success: clients[client]?.registrations[filesystem]?.knowsOthers = true
         // Among older programs reservations hold within each node.
         case .failure(let failure): if failure.code != .notSupported { throw .status(NFSStatus(failure)) }
@@ -63,7 +63,7 @@ extension NFSState {
         }
         guard let held = run.reservation.flatMap({ reservations.held[$0] }) else { return }
         let request = ShareRequest.reserve(client: held.registration, held.reservation, reclaim: isReclaim)
-        guard case .failure(let failure) = try attempt(&run, 2_000, own(key.filesystem), .client(.share(request))) else {
+        guard case .failure(let failure) = try attempt(&run, 2_000, key.filesystem.rootUser, .client(.share(request))) else {
             // The client has ended meanwhile, or the registration that it was granted to.
             guard clients[client]?.registrations[key.filesystem]?.told.number == held.registration else { throw .status(.delay) }
             return
@@ -80,8 +80,7 @@ extension NFSState {
     }
 
     private mutating func hold(access: UInt32, deny: UInt32, _ key: ObjectKey, _ client: ClientID, _ registration: Registration) -> UInt64 {
-        let number = nextState
-        nextState += 1
+        let number = takeStateNumber()
         reservations.held[number] = Reservations.Held(
             client: client, filesystem: key.filesystem, registration: registration.told.number,
             reservation: ShareReservation(inode: key.inode, number: number, access: access, deny: deny))
@@ -98,7 +97,7 @@ extension NFSState {
         }
         guard run.mayBeDenied == true, !key.filesystem.isVolume else { return }
         let wanted = ShareReservation(inode: key.inode, number: 0, access: access, deny: 0)
-        guard case .failure(let failure) = try attempt(&run, step, own(key.filesystem), .client(.share(.test(wanted)))) else { return }
+        guard case .failure(let failure) = try attempt(&run, step, key.filesystem.rootUser, .client(.share(.test(wanted)))) else { return }
         if failure.code != .notSupported { throw .status(failure.code == .wouldBlock ? .locked : NFSStatus(failure)) }
     }
 
@@ -121,7 +120,7 @@ extension NFSState {
         guard clients[release.client]?.registrations[release.filesystem] != nil else { return }
         // It must not pass the list that has them.
         guard !reservations.isTelling(release.client, release.filesystem) else { return reservations.releaseAgain.append(release) }
-        reservations.releasing[post(.file(own(release.filesystem), .client(.share(release.request)), payload: []))] = release
+        reservations.releasing[post(.share(release.request), to: release.filesystem)] = release
     }
 
     /// The same for CLOSE and OPEN_DOWNGRADE, which wait for it: who learns of them may open the file at another node at once.
@@ -132,7 +131,7 @@ extension NFSState {
 
     mutating func awaitRelease(_ run: inout CompoundRun) throws(Stop) {
         guard let release = run.release else { return }
-        if case .failure = try attempt(&run, 2_001, own(release.filesystem), .client(.share(release.request))) { send(release) }
+        if case .failure = try attempt(&run, 2_001, release.filesystem.rootUser, .client(.share(release.request))) { send(release) }
     }
 
     mutating func tendReservations() {
@@ -152,7 +151,7 @@ extension NFSState {
             !reservations.isTelling(client, filesystem)
         else { return }
         let request = untold == nil ? ShareRequest.stopTelling(client: number) : .tell(client: number, opens(of: client, filesystem))
-        let call = post(.file(own(filesystem), .client(.share(request)), payload: []))
+        let call = post(.share(request), to: filesystem)
         reservations.telling[call] = Reservations.Telling(client: client, filesystem: filesystem, stops: untold == nil)
     }
 

@@ -51,7 +51,7 @@ struct RegistrationCalls: Sendable {
     var unlockAgain: [LockPlace] = []
 }
 
-extension NFSState {
+extension ServerState {
     static let renewEvery = Duration.seconds(5)
     private static let endTries = 5
 
@@ -80,11 +80,12 @@ extension NFSState {
         if let known, known.denies || !denies, run.answers[step] == nil { return known }
         var identity = NFSClientIdentity(
             owner: record.owner, verifier: record.verifier.reduce(UInt64(0)) { $0 << 8 | UInt64($1) }, flavor: record.principal.flavor,
-            user: record.principal.user, minor: record.minor, address: addresses[run.connection] ?? "", clientID: client.rawValue,
+            user: record.principal.user, minor: record.minor, address: connections.addresses[run.connection] ?? "",
+            clientID: client.rawValue,
             mayReclaim: !record.hasReclaimed)
         identity.denies = denies
         identity.former = record.former?.rawValue ?? 0
-        let answer = try file(&run, step, own(filesystem), .client(.register(identity))).value
+        let answer = try file(&run, step, filesystem.rootUser, .client(.register(identity))).value
         guard case .client(let reply) = answer, case .registered(let told) = reply.apart.reply else { throw .status(.serverfault) }
         var made = Registration(told: told, denies: denies, isNamed: told.isKnown, confirmed: run.began)
         if let known {
@@ -94,7 +95,7 @@ extension NFSState {
             if known.told.number == told.number { (made.reserves, made.listed) = (known.reserves, known.listed) }
         } else if record.minor == 0, told.isKnown {
             // It has learned that its server is another one, and gets no delegation back. Where this fails they end with their lease.
-            post(.file(own(filesystem), .client(.forfeit(told.number)), payload: []))
+            post(.forfeit(told.number), to: filesystem)
         }
         clients[client]!.registrations[filesystem] = made
         heard(untold: reply.apart.untold, client, filesystem)
@@ -114,7 +115,7 @@ extension NFSState {
     /// What a client had for writing before its server's restart, and has not reclaimed, ends as it is registered anew; until then it is in
     /// its own way too.
     mutating func introduce(_ run: inout CompoundRun, _ filesystem: ExportID, _ step: Int) throws(Stop) {
-        if run.minor == 0, run.newcomer == nil { run.newcomer = newcomer(at: addresses[run.connection], in: filesystem) }
+        if run.minor == 0, run.newcomer == nil { run.newcomer = newcomer(at: connections.addresses[run.connection], in: filesystem) }
         guard let client = run.client ?? run.newcomer else { return }
         do throws(Stop) { _ = try registration(client, filesystem, &run, step) } catch { if case .waiting = error { throw error } }
     }
@@ -148,7 +149,7 @@ extension NFSState {
         }
         let underWay = Set(registrationCalls.renewals.values.map(\.filesystem))
         for filesystem in numbers.keys.sorted() where !underWay.contains(filesystem) {
-            let call = post(.file(own(filesystem), .client(.renew(numbers[filesystem]!)), payload: []))
+            let call = post(.renew(numbers[filesystem]!), to: filesystem)
             registrationCalls.renewals[call] = RegistrationCalls.Renewal(filesystem: filesystem, numbers: numbers[filesystem]!, sent: now)
         }
     }
@@ -156,21 +157,17 @@ extension NFSState {
     /// Answers to calls of nobody; false where it is none of them.
     mutating func answeredRegistration(_ call: CallID, _ answer: SeamAnswer) -> Bool {
         if let renewal = registrationCalls.renewals.removeValue(forKey: call) {
-            unlinked.learn(now - renewal.sent, to: renewal.filesystem)
+            // One slow renewal does not make a near leader a far one.
+            let known = roundTrips[renewal.filesystem] ?? now - renewal.sent
+            roundTrips[renewal.filesystem] = min(now - renewal.sent, known + known + .milliseconds(1))
             renewed(renewal.filesystem, renewal.numbers, sent: renewal.sent, answer)
             return true
         }
-        if let (ended, tries) = registrationCalls.ending.removeValue(forKey: call) {
-            if case .failed(let failure) = answer, failure.code != .stale, tries < Self.endTries {
-                registrationCalls.endAgain.append((ended, tries + 1))
-            }
-            return true
+        guard let (ended, tries) = registrationCalls.ending.removeValue(forKey: call) else { return false }
+        if case .failed(let failure) = answer, failure.code != .stale, tries < Self.endTries {
+            registrationCalls.endAgain.append((ended, tries + 1))
         }
-        if let place = registrationCalls.unlocking.removeValue(forKey: call) {
-            gaveBack(place, answer)
-            return true
-        }
-        return false
+        return true
     }
 
     private mutating func renewed(_ filesystem: ExportID, _ numbers: [UInt64], sent: Instant, _ answer: SeamAnswer) {
@@ -252,7 +249,7 @@ extension NFSState {
         while let next = run.confirming ?? unconfirmed(client, used).map({ ($0.filesystem, $0.number, now) }) {
             guard run.confirming != nil || now < run.began + SeamCall.askLimit else { throw .status(.delay) }
             run.confirming = next
-            let call = SeamCall.file(own(next.filesystem), .client(.renew([next.number])), payload: [])
+            let call = SeamCall.file(next.filesystem.rootUser, .client(.renew([next.number])), payload: [])
             let answer = try ask(&run, 1_000, call)
             run.confirming = nil
             run.answers[1_000] = nil
@@ -266,14 +263,13 @@ extension NFSState {
     /// The registrations of a client that has ended, with all its locks.
     mutating func endRegistrations(of client: ClientRecord) {
         for filesystem in client.registrations.keys.sorted() {
-            let number = client.registrations[filesystem]!.told.number
-            endRegistration(RegistrationCalls.Ended(filesystem: filesystem, number: number), tries: 0)
+            endRegistration(
+                RegistrationCalls.Ended(filesystem: filesystem, number: client.registrations[filesystem]!.told.number), tries: 0)
         }
     }
 
     private mutating func endRegistration(_ ended: RegistrationCalls.Ended, tries: Int) {
-        let call = post(.file(own(ended.filesystem), .client(.end(ended.number)), payload: []))
-        registrationCalls.ending[call] = (ended, tries)
+        registrationCalls.ending[post(.end(ended.number), to: ended.filesystem)] = (ended, tries)
     }
 
     /// All locks of an owner on a file are given back; what can not be given back now is later.
@@ -284,15 +280,12 @@ extension NFSState {
 
     func unlocking(_ place: LockPlace) -> SeamCall {
         let all = LockRange(start: 0, length: .max)
-        return .file(own(place.object.filesystem), .client(.unlock(place.object.inode, all, place.name)), payload: [])
+        return .file(place.object.filesystem.rootUser, .client(.unlock(place.object.inode, all, place.name)), payload: [])
     }
 
-    mutating func gaveBack(_ place: LockPlace, _ answer: SeamAnswer) {
-        if case .failed(let failure) = answer, failure.code != .badHandle, failure.code != .stale {
-            registrationCalls.unlockAgain.append(place)
-        } else {
-            askForWaiters(of: place.object)
-        }
+    mutating func lost(_ client: ClientID, _ filesystem: ExportID) -> Stop {
+        unregistered(client, filesystem)
+        return .status(clients[client] == nil ? .expired : .delay)
     }
 }
 

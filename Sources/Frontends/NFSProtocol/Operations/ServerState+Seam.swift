@@ -3,7 +3,7 @@ import Primitives
 
 // What operations ask of the cluster. Each step of an operation is asked once.
 
-extension NFSState {
+extension ServerState {
     mutating func ask(_ run: inout CompoundRun, _ step: Int, _ call: @autoclosure () -> SeamCall) throws(Stop) -> SeamAnswer {
         if let answer = run.answers[step] { return answer }
         let call = call()
@@ -30,12 +30,23 @@ extension NFSState {
         return id
     }
 
+    @discardableResult
+    mutating func post(_ request: NFSClientRequest, to filesystem: ExportID) -> CallID {
+        post(.file(filesystem.rootUser, .client(request), payload: []))
+    }
+
+    @discardableResult
+    mutating func postClose(_ file: SeamHandle, abandon: Bool) -> CallID {
+        post(.file(file.user, .close(handle: file.handle, abandon: abandon), payload: []))
+    }
+
     /// An operation on files; the failure is for the caller to look at.
     mutating func attempt(
         _ run: inout CompoundRun, _ step: Int, _ user: SeamUser, _ operation: @autoclosure () -> FileOperation,
         payload: ArraySlice<UInt8> = []
     ) throws(Stop) -> Result<(value: FileValue, data: any OpaqueBytes), FileFailure> {
-        let client = name(run, user.filesystem)
+        let registration = run.client.flatMap { clients[$0]?.registrations[user.filesystem] }
+        let client = registration?.isNamed == true ? registration?.told.number : nil
         switch try ask(&run, step, .file(user, operation().asked(by: client), payload: payload)) {
         case .value(let value, let data): return .success((value, data))
         case .failed(let failure):
@@ -45,14 +56,6 @@ extension NFSState {
             return .failure(failure)
         case .exports: throw .status(.serverfault)
         }
-    }
-
-    /// The registration in whose name something is asked for, where that makes a difference.
-    private func name(_ run: CompoundRun, _ filesystem: ExportID) -> UInt64? {
-        guard let client = run.client, let registration = clients[client]?.registrations[filesystem], registration.isNamed else {
-            return nil
-        }
-        return registration.told.number
     }
 
     @discardableResult
@@ -74,57 +77,38 @@ extension NFSState {
         }
     }
 
-    /// The server's own session: reads, open files and locks. What is made is made for the caller, whom the change names: there is no session
-    /// for each user, for a client may call itself as many as it likes.
-    func own(_ filesystem: ExportID) -> SeamUser { SeamUser(filesystem: filesystem, user: 0, group: 0) }
-    /// For what changes content: with the bytes of anybody but root the cluster takes a file's set-id bits away, in the same step.
-    func changer(_ filesystem: ExportID, _ run: CompoundRun) -> SeamUser { run.caller.isRoot ? own(filesystem) : others(filesystem) }
-    func others(_ filesystem: ExportID) -> SeamUser {
-        SeamUser(filesystem: filesystem, user: RPCCredential.nobody, group: RPCCredential.nobody)
-    }
-
     /// A change by the caller's rights, or a listing, and what is told of objects after it. What is made is made for the caller.
     mutating func change(
         _ run: inout CompoundRun, _ step: Int, _ filesystem: ExportID, _ operation: FileOperation, telling: [FilePath],
         as user: SeamUser? = nil
     ) throws(Stop) -> (value: FileValue, told: [FileAttributes]) {
         let checked = FileOperation.checked(operation, by: run.caller.acting, telling: telling)
-        guard case .checked(let value, let told) = try file(&run, step, user ?? changer(filesystem, run), checked).value else {
+        guard case .checked(let value, let told) = try file(&run, step, user ?? run.changer(filesystem), checked).value else {
             throw .status(.serverfault)
         }
         return (value, told)
     }
 
-    func required(_ handle: FileHandle?) throws(Stop) -> FileHandle {
-        guard let handle else { throw .status(.nofilehandle) }
-        return handle
+    mutating func stat(_ key: ObjectKey, _ run: inout CompoundRun, _ step: Int) throws(Stop) -> FileAttributes {
+        let value = try file(&run, step, key.filesystem.rootUser, .stat(path: key.path, followLinks: false)).value
+        guard case .attributes(let found) = value else { throw .status(.serverfault) }
+        return found
     }
 
-    /// The current handle, where it must be an object of a file system.
-    func object(_ handle: FileHandle?, orElse status: NFSStatus) throws(Stop) -> ObjectKey {
-        guard case .object(let filesystem, let inode) = try required(handle) else { throw .status(status) }
-        return ObjectKey(filesystem: filesystem, inode: inode)
-    }
-
-    /// The same, for an operation that changes it.
-    func changeable(_ handle: FileHandle?, orElse status: NFSStatus = .rofs) throws(Stop) -> ObjectKey {
-        let key = try object(handle, orElse: status)
-        guard !key.filesystem.isReadOnly else { throw .status(.rofs) }
-        return key
+    mutating func openFile(_ key: ObjectKey, writes: Bool, _ run: inout CompoundRun, _ step: Int) throws(Stop) -> (
+        SeamHandle, FileAttributes
+    ) {
+        let user = writes ? run.changer(key.filesystem) : key.filesystem.rootUser
+        let value = try file(&run, step, user, .open(path: key.path, mode: writes ? .write : .read)).value
+        guard case .opened(let id, let found) = value else { throw .status(.serverfault) }
+        return (SeamHandle(user: user, handle: id), found)
     }
 
     /// Attributes as of this compound, asked for at most once.
     mutating func attributes(_ run: inout CompoundRun, _ step: Int, of handle: FileHandle) throws(Stop) -> FileAttributes {
         if let known = run.known[handle] { return known }
-        let attributes: FileAttributes
-        switch handle {
-        case .object(let filesystem, let inode):
-            let path = FilePath(base: inode, components: [])
-            let value = try file(&run, step, own(filesystem), .stat(path: path, followLinks: false)).value
-            guard case .attributes(let found) = value else { throw .status(.serverfault) }
-            attributes = found
-        default: attributes = pseudoAttributes(of: handle, try exports(&run, step))
-        }
+        let attributes =
+            if let key = handle.key { try stat(key, &run, step) } else { pseudo.attributes(of: handle, try exports(&run, step)) }
         run.known[handle] = attributes
         run.changed[handle] = nil
         return attributes
@@ -135,19 +119,16 @@ extension NFSState {
         _ run: inout CompoundRun, _ step: Int, _ name: [UInt8], of directory: ObjectKey, _ opening: Opening = .nothing,
         as user: SeamUser? = nil
     ) throws(Stop) -> FoundName {
-        let user = user ?? own(directory.filesystem)
-        let path = FilePath(base: directory.inode, components: [name])
-        let parent = FileHandle.object(directory.filesystem, directory.inode)
+        let user = user ?? directory.filesystem.rootUser
+        let path = directory.path(of: name)
+        let parent = directory.handle
         let found: FoundName
         switch try attempt(&run, step, user, .lookup(path: path, opening: opening)) {
         case .success((.found(let result), _)): found = result
         case .success: throw .status(.serverfault)
         case .failure(let failure):
-            if failure.code == .notDirectory {
-                // A symbolic link has an error of its own.
-                let other = try attributes(&run, 3_000 + step, of: parent)
-                try requireDirectory(other)
-            }
+            // A symbolic link has an error of its own.
+            if failure.code == .notDirectory { try attributes(&run, 3_000 + step, of: parent).requireDirectory() }
             throw .status(NFSStatus(failure))
         }
         run.opened = found.handle.map { SeamHandle(user: user, handle: $0) }
@@ -167,6 +148,25 @@ extension NFSState {
         if run.caller.isRoot { return }
         let attributes = try attributes(&run, step, of: handle)
         guard try rights(to: handle, attributes, &run, step).contains(right) else { throw .status(.access) }
+    }
+
+    func requireFile(_ key: ObjectKey, _ run: CompoundRun) throws(Stop) {
+        guard let known = run.known[key.handle] else { return }
+        try Self.requireRegular(known.type, minor: run.minor)
+    }
+
+    /// The same where nothing else would tell: what is not open here is asked for.
+    mutating func requireFile(_ key: ObjectKey, _ run: inout CompoundRun, _ step: Int) throws(Stop) {
+        if objects[key] == nil { _ = try attributes(&run, step, of: key.handle) }
+        try requireFile(key, run)
+    }
+
+    /// RFC 7530 §16.23.4, RFC 8881 §18.22.3.
+    static func requireRegular(_ type: FileType, minor: UInt32) throws(Stop) {
+        guard type != .file else { return }
+        guard type != .directory else { throw .status(.isdir) }
+        guard minor > 0 else { throw .status(.inval) }
+        throw .status(type == .symlink ? .symlink : .wrongType)
     }
 }
 

@@ -3,7 +3,7 @@ import Primitives
 
 // Share reservations, among the clients of this node (RFC 8881 §9.7; between nodes: `Reservations`). One whose client's lease has run out gives way.
 
-extension NFSState {
+extension ServerState {
     /// `resizes`: the OPEN sets the size, which is writing whatever access it asks for.
     mutating func requireShare(_ asked: OpenArguments, _ key: ObjectKey, _ client: ClientID, except own: UInt64?, resizes: Bool)
         throws(Stop)
@@ -35,7 +35,7 @@ extension NFSState {
             try requireUser(of: state, share, right, &run, step)
             return
         }
-        try require(right, on: .object(key.filesystem, key.inode), &run, step)
+        try require(right, on: key.handle, &run, step)
         for number in objects[key]?.opens ?? [] {
             if let other = states[number], other.deny & share != 0 { try endExpired(other.client, orElse: .locked) }
         }
@@ -50,7 +50,7 @@ extension NFSState {
         if case .lock(let open) = state.kind { number = open }
         let user = run.caller.user
         if run.caller.isRoot || states[number]?.users.allows(share, to: user) == true { return }
-        let handle = FileHandle.object(state.object.filesystem, state.object.inode)
+        let handle = state.object.handle
         let found = try attributes(&run, step, of: handle)
         let allowed = try rights(to: handle, found, &run, step)
         // As in OPEN, a client reads what it executes.

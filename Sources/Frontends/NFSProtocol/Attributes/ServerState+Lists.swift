@@ -9,7 +9,7 @@ struct KnownList: Sendable {
     var list: AccessControlList?
 }
 
-extension NFSState {
+extension ServerState {
     /// Lists that are remembered: a client asks for the rights to the same directories again and again.
     private static let listsKept = 4_096
 
@@ -27,7 +27,7 @@ extension NFSState {
 
     private mutating func list(_ name: [UInt8], of key: ObjectKey, _ run: inout CompoundRun, _ step: Int) throws(Stop) -> AccessControlList?
     {
-        switch try attempt(&run, step, own(key.filesystem), .getXattr(path: key.path, name: name)) {
+        switch try attempt(&run, step, key.filesystem.rootUser, .getXattr(path: key.path, name: name)) {
         case .success((.bytes(let value), _)): return try? AccessControlList(xattr: value)
         case .success: throw .status(.serverfault)
         case .failure(let failure):
@@ -43,9 +43,8 @@ extension NFSState {
     {
         let all: [Access] = [.read, .write, .execute]
         let caller = run.caller
-        guard !caller.isRoot, caller.user != attributes.owner, attributes.mode & 0o077 != 0,
-            case .object(let filesystem, let inode) = handle,
-            let list = try accessList(of: ObjectKey(filesystem: filesystem, inode: inode), attributes, &run, step)
+        guard !caller.isRoot, caller.user != attributes.owner, attributes.mode & 0o077 != 0, let key = handle.key,
+            let list = try accessList(of: key, attributes, &run, step)
         else { return all.filter { caller.may($0, attributes) } }
         return all.filter { right in
             list.grants(right.rawValue, to: caller.user, owning: attributes.group) { caller.isMember(of: $0) }
@@ -58,30 +57,10 @@ extension NFSState {
     mutating func accessLists(of handle: FileHandle, _ attributes: FileAttributes, _ run: inout CompoundRun, _ step: Int) throws(Stop)
         -> AccessLists?
     {
-        guard attributes.hasACL || attributes.hasDefaultACL, case .object(let filesystem, let inode) = handle else { return nil }
-        let key = ObjectKey(filesystem: filesystem, inode: inode)
+        guard attributes.hasACL || attributes.hasDefaultACL, let key = handle.key else { return nil }
         let access = try accessList(of: key, attributes, &run, step)
         let inherited = attributes.hasDefaultACL ? try list(AccessControlList.defaultName, of: key, &run, 10_001 + 2 * step) : nil
         return AccessLists(access: access ?? AccessControlList(mode: attributes.mode), inherited: inherited)
     }
 
-    /// Sets both lists, behind all else that is set (RFC 8881 §6.4.1.3), and tells what the object is after it.
-    mutating func setLists(
-        _ entries: [AccessEntry], of key: ObjectKey, _ attributes: FileAttributes, _ run: inout CompoundRun, _ step: Int
-    ) throws(Stop) -> FileAttributes {
-        guard attributes.type != .symlink else { throw .status(.attrnotsupp) }
-        let wanted = try AccessLists(entries, isDirectory: attributes.type == .directory)
-        let user = own(key.filesystem)
-        try file(&run, step, user, .setXattr(path: key.path, name: AccessControlList.accessName, value: wanted.access.xattr))
-        if let inherited = wanted.inherited {
-            try file(&run, step + 1, user, .setXattr(path: key.path, name: AccessControlList.defaultName, value: inherited.xattr))
-        } else if attributes.hasDefaultACL {
-            let gone = try attempt(&run, step + 1, user, .removeXattr(path: key.path, name: AccessControlList.defaultName))
-            if case .failure(let failure) = gone, failure.code != .noData { throw .status(NFSStatus(failure)) }
-        }
-        guard case .attributes(let now) = try file(&run, step + 2, user, .stat(path: key.path, followLinks: false)).value else {
-            throw .status(.serverfault)
-        }
-        return now
-    }
 }

@@ -51,9 +51,7 @@ struct CallbackPath: Sendable {
     }
 }
 
-extension NFSState {
-    /// To connect, and for each answer.
-    package static let callPatience = Duration.seconds(10)
+extension ServerState {
     /// A client that could not be called is tried again after so long, where there is a reason to.
     private static let pathPause = Duration.seconds(5)
 
@@ -112,7 +110,7 @@ extension NFSState {
     private mutating func call(_ client: ClientID, _ request: CallbackRequest, of object: ObjectKey?) {
         guard let path = clients[client]?.path, let connection = path.connection else { return }
         var recalling: (state: StateID, file: FileHandle)?
-        if case .recall(_, let state) = request, let object { recalling = (state, .object(object.filesystem, object.inode)) }
+        if case .recall(_, let state) = request, let object { recalling = (state, object.handle) }
         let transaction = expect(Callback(slot: nil, connection: connection, request: request, sent: now))
         effects.append(.callBack(connection, path.call(transaction, recalling: recalling)))
     }
@@ -147,7 +145,7 @@ extension NFSState {
     /// Once a second.
     mutating func tendPaths() {
         guard !delegations.dialled.isEmpty else { return }
-        let late = Set(delegations.callbacks.values.filter { $0.slot == nil && $0.sent + Self.callPatience < now }.map(\.connection))
+        let late = Set(delegations.callbacks.values.filter { $0.slot == nil && $0.sent + NFSState.callPatience < now }.map(\.connection))
         for connection in late.sorted() { giveUp(connection, why: "the client is not responding") }
     }
 }

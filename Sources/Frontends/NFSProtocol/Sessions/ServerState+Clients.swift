@@ -72,93 +72,10 @@ struct ClientIDs: Sendable {
     var unconfirmed: ClientID?
 }
 
-extension NFSState {
-    func principal(_ run: CompoundRun) -> ClientRecord.Principal {
-        ClientRecord.Principal(flavor: run.credential.flavor, user: run.credential.user)
-    }
-
-    func isExpired(_ client: ClientRecord) -> Bool { client.renewed + .seconds(Int64(limits.leaseSeconds)) < now }
-
-    /// Whether the owner's name belongs to another principal that holds state under a valid lease. A session counts as state.
-    func isTaken(_ owner: [UInt8], from principal: ClientRecord.Principal) -> Bool {
-        guard let id = owners[owner]?.confirmed, let holder = clients[id] else { return false }
-        guard holder.principal != principal, !isExpired(holder) else { return false }
-        return !holder.states.isEmpty || !holder.sessions.isEmpty
-    }
+extension ServerState {
+    func isExpired(_ client: ClientRecord) -> Bool { client.renewed + lease < now }
 
     mutating func renew(_ id: ClientID) { clients[id]?.renewed = now }
-
-    /// The cases of RFC 8881 §18.35.5.
-    mutating func exchangeID(_ run: inout CompoundRun, _ arguments: inout Arguments) throws(Stop) {
-        let verifier = Array(try arguments.fixed(8))
-        let owner = Array(try arguments.opaque(limit: 1_024))
-        let flags = try arguments.uint32()
-        switch try arguments.uint32() {
-        case 0: break
-        case 1: throw .status(.inval)
-        case 2: throw .status(.encrAlgUnsupp)
-        default: throw .status(.badxdr)
-        }
-        for _ in 0..<(try arguments.count(limit: 1)) {
-            _ = try arguments.opaque(limit: 1_024)
-            _ = try arguments.opaque(limit: 1_024)
-            _ = try arguments.fixed(12)
-        }
-        let (updates, confirmedFlag): (UInt32, UInt32) = (0x4000_0000, 0x8000_0000)
-        // EXCHGID4_FLAG_SUPP_FENCE_OPS (4) exists from 4.2 on.
-        let known: UInt32 = run.minor > 1 ? 0x4007_0107 : 0x4007_0103
-        guard flags & ~known == 0 else { throw .status(.inval) }
-        let principal = principal(run)
-        let confirmed = owners[owner]?.confirmed.flatMap { clients[$0] }
-        let id: ClientID
-        var told: UInt32 = 0x0001_0000
-        if flags & updates != 0 {
-            guard let confirmed, confirmed.minor > 0 else { throw .status(.noent) }
-            guard confirmed.verifier == verifier else { throw .status(.notSame) }
-            guard confirmed.principal == principal else { throw .status(.perm) }
-            id = confirmed.id
-            told |= confirmedFlag
-        } else if let confirmed, confirmed.principal == principal, confirmed.verifier == verifier, confirmed.minor > 0 {
-            id = confirmed.id
-            told |= confirmedFlag
-        } else {
-            guard !isTaken(owner, from: principal) else { throw .status(.clidInuse) }
-            if let confirmed, confirmed.principal != principal { end(confirmed.id) }
-            id = try admit(owner, verifier, principal, minor: run.minor)
-            clients[id]!.former = strangers[run.connection]
-        }
-        renew(id)
-        run.body.write(id.rawValue)
-        run.body.write(clients[id]!.sequence)
-        run.body.write(told)
-        run.body.write(UInt32(0))
-        // Server owner, this node's alone, and scope: what its clients had can be reclaimed at others.
-        run.body.write(UInt64(0))
-        run.body.write(opaque: identity)
-        run.body.write(opaque: scope)
-        run.body.write(UInt32(0))
-    }
-
-    /// A new record, not confirmed yet.
-    mutating func admit(_ owner: [UInt8], _ verifier: [UInt8], _ principal: ClientRecord.Principal, minor: UInt32) throws(Stop) -> ClientID
-    {
-        if let old = owners[owner]?.unconfirmed { end(old) }
-        if clients.count >= limits.clients { endLongestSilent { _ in true } }
-        guard clients.count < limits.clients else { throw .status(.resource) }
-        let id = ClientID(rawValue: UInt64(boot) << 32 | UInt64(nextClient))
-        nextClient += 1
-        clients[id] = ClientRecord(id: id, owner: owner, verifier: verifier, principal: principal, minor: minor, renewed: now)
-        owners[owner, default: ClientIDs()].unconfirmed = id
-        return id
-    }
-
-    /// The record comes into force; an earlier start of the same client ends with its state.
-    mutating func confirm(_ id: ClientID) {
-        guard let client = clients[id], !client.isConfirmed else { return }
-        if let old = owners[client.owner]?.confirmed, old != id { end(old) }
-        clients[id]!.isConfirmed = true
-        owners[client.owner] = ClientIDs(confirmed: id, unconfirmed: nil)
-    }
 
     /// Ends a client with all that it has.
     mutating func end(_ id: ClientID) {
@@ -180,8 +97,14 @@ extension NFSState {
         if let left = owners[client.owner], left.confirmed == nil, left.unconfirmed == nil { owners[client.owner] = nil }
     }
 
+    /// With the replies in its slots.
+    mutating func end(_ key: SessionKey) {
+        guard let session = sessions.removeValue(forKey: key) else { return }
+        for number in session.slots.indices { slotReplies.drop(SlotKey(session: key, number: number)) }
+    }
+
     /// Where a table is full courtesy ends: of the clients whose lease is over the one that was silent for longest makes room.
-    private mutating func endLongestSilent(where holds: (ClientRecord) -> Bool) {
+    mutating func endLongestSilent(where holds: (ClientRecord) -> Bool) {
         // any order: the smaller id is first where both were heard at the same time
         let silent = clients.values.filter { isExpired($0) && holds($0) }.min { ($0.renewed, $0.id) < ($1.renewed, $1.id) }
         if let silent { end(silent.id) }
@@ -196,26 +119,17 @@ extension NFSState {
     /// Courtesy: a client that is silent keeps what it has until somebody else wants it, but not for more than a day; one that was
     /// never confirmed ends with its lease. Of its locks the file systems' leaders know who wants them.
     mutating func expire() {
-        let limit = Duration.seconds(Int64(limits.leaseSeconds))
         for id in clients.keys.sorted() {
             guard let client = clients[id] else { continue }
             let silent = now - client.renewed
             // Early enough that a commit in flight has timed out when the leader can grant the client's locks to another.
-            if silent > limit / 3, client.discardedAfter != client.renewed {
+            if silent > lease / 3, client.discardedAfter != client.renewed {
                 clients[id]?.discardedAfter = client.renewed
                 discardGuardedWrites(of: client)
             }
-            guard silent > limit else { continue }
+            guard silent > lease else { continue }
             if !client.isConfirmed || silent > NFSClientLimits.courtesy { end(id) } else { closeWorkingCopies(of: client) }
         }
-        forgetIdleOwners()
-        renewRegistrations()
-        tendPaths()
-        tendDelegations()
-        tendReservations()
-        tendWaiters()
-        holdOn()
-        endIdleSessions()
     }
 
     /// Uncommitted writes under a lock or a write delegation must not reach the file after the next holder's. The write verifier changes,
@@ -223,7 +137,7 @@ extension NFSState {
     private mutating func discardGuardedWrites(of client: ClientRecord) {
         for number in client.states.sorted() {
             guard let state = states[number], objects[state.object]?.pending != nil else { continue }
-            if !state.ranges.isEmpty || state.kind == .delegation && state.access & NFSShare.write != 0 { lost(state.object) }
+            if !state.ranges.isEmpty || state.kind == .delegation && state.writes { lost(state.object) }
         }
     }
 
@@ -232,7 +146,7 @@ extension NFSState {
         // Nothing comes to be open while it is silent, but by what was under way.
         if let last = client.closedCopies, last == (client.renewed, client.states.count) { return }
         for number in client.states.sorted() {
-            guard let state = states[number], state.object.filesystem.isWorkingCopy, state.access & NFSShare.write != 0 else { continue }
+            guard let state = states[number], state.object.filesystem.isWorkingCopy, state.writes else { continue }
             purge(number)
         }
         let left = clients[client.id]?.states.count ?? 0
@@ -241,7 +155,7 @@ extension NFSState {
 
     /// Sessions of the seam that nobody has used for a while and that hold no open file; and where there are as many versions of volumes as
     /// there may be, the half of them that was used longest ago.
-    private mutating func endIdleSessions() {
+    mutating func endIdleSessions() {
         let idle = Duration.seconds(Int64(limits.idleSeconds))
         var candidates = seamUsers.keys.filter { seamUsers[$0]! + idle < now }.sorted()
         let versions = seamUsers.keys.filter { $0.filesystem.version != nil }.sorted()
@@ -258,32 +172,9 @@ extension NFSState {
         }
     }
 
-    mutating func destroyClient(_ run: inout CompoundRun, _ arguments: inout Arguments) throws(Stop) {
-        let id = ClientID(rawValue: try arguments.uint64())
-        guard let client = clients[id], client.minor > 0 else { throw .status(.staleClientid) }
-        guard client.sessions.isEmpty, client.states.isEmpty else { throw .status(.clientidBusy) }
-        end(id)
-    }
-
     /// Of 4.1 on a client gets no new open or lock before its RECLAIM_COMPLETE, even if it had nothing (RFC 8881 §18.51.3).
     func requireReclaimed(_ client: ClientID, _ run: CompoundRun) throws(Stop) {
         if run.minor > 0, clients[client]?.hasReclaimed == false { throw .status(.grace) }
     }
 
-    /// What the client has not reclaimed of what it had is given up.
-    mutating func reclaimComplete(_ run: inout CompoundRun, _ arguments: inout Arguments) throws(Stop) {
-        let isOneFilesystem = try arguments.bool()
-        guard let slot = run.slot else { throw .status(.opNotInSession) }
-        if isOneFilesystem {
-            _ = try required(run.current)
-            return
-        }
-        guard clients[slot.session.client]?.hasReclaimed == false else { throw .status(.completeAlready) }
-        let registrations = clients[slot.session.client]!.registrations
-        for (place, filesystem) in registrations.keys.sorted().enumerated() where registrations[filesystem]!.told.isKnown {
-            // Where this fails it ends with its lease.
-            _ = try attempt(&run, 1 + place, own(filesystem), .client(.complete(registrations[filesystem]!.told.number)))
-        }
-        clients[slot.session.client]?.hasReclaimed = true
-    }
 }

@@ -10,16 +10,14 @@ struct KeptAttributes: Sendable {
 
 // Linux asks for a file's attributes with each WRITE and CLOSE. They say what became of its own writes; what others did it learns with its next
 // OPEN (close-to-open, RFC 8881 §10.3.1). So they need not come from the leader, which may be far away, where this server knows them.
-extension NFSState {
+extension ServerState {
     /// No older than this. Clients believe attributes for 3 s at least without asking.
     private static let attributesKept = Duration.seconds(1)
 
     func kept(_ handle: FileHandle) -> FileAttributes? {
-        guard case .object(let filesystem, let inode) = handle,
-            let kept = objects[ObjectKey(filesystem: filesystem, inode: inode)]?.kept, kept.asked + Self.attributesKept >= now
-        else { return nil }
+        guard let key = handle.key, let kept = objects[key]?.kept, kept.asked + Self.attributesKept >= now else { return nil }
         // Which files have lost or changed a name is not known here, and a client sees its own changes.
-        if let changed = namesChanged[filesystem], kept.asked <= changed { return nil }
+        if let changed = namesChanged[key.filesystem], kept.asked <= changed { return nil }
         return kept.attributes
     }
 
@@ -27,8 +25,7 @@ extension NFSState {
     mutating func keepAttributes(_ run: CompoundRun) {
         // any order: each is of another object
         for (handle, attributes) in run.changed {
-            guard case .object(let filesystem, let inode) = handle, !filesystem.isVolume else { continue }
-            let key = ObjectKey(filesystem: filesystem, inode: inode)
+            guard let key = handle.key, !key.filesystem.isVolume else { continue }
             guard let object = objects[key], (object.kept?.attributes.changeID ?? 0) <= attributes.changeID else { continue }
             objects[key]!.kept = KeptAttributes(attributes: attributes, asked: run.began)
         }
@@ -42,8 +39,8 @@ extension NFSState {
 
     /// The object was changed by something that does not tell what it is now.
     mutating func forgetAttributes(of key: ObjectKey, _ run: inout CompoundRun) {
-        run.known[.object(key.filesystem, key.inode)] = nil
-        run.changed[.object(key.filesystem, key.inode)] = nil
+        run.known[key.handle] = nil
+        run.changed[key.handle] = nil
         dropAttributes(of: key)
     }
 }

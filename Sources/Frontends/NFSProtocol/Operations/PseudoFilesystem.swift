@@ -1,15 +1,14 @@
 import FileAPI
 import Primitives
 
-// The directories above the file systems: `/NAME` is a network file system, `/volumes/NAME` the newest version of a volume,
-// `/volumes/NAME@12` its version 12, and `/volumes/NAME+rw` what clients of this server change in it. These two are not listed. Names of
-// file systems have neither `@` nor `+`. `/environments/ENVIRONMENT` has the same for each environment but `main`.
+/// The directories above the file systems: `/NAME` is a network file system, `/volumes/NAME` the newest version of a volume,
+/// `/volumes/NAME@12` its version 12, and `/volumes/NAME+rw` what clients of this server change in it. These two are not listed. Names of
+/// file systems have neither `@` nor `+`. `/environments/ENVIRONMENT` has the same for each environment but `main`.
+struct PseudoFilesystem: Sendable {
+    let started: WallTime
 
-extension NFSState {
     private static let volumes = "volumes"
     private static let environments = "environments"
-    private static let workingCopy = Array("+rw".utf8)
-
     struct PseudoEntry {
         let name: String
         let handle: FileHandle
@@ -56,35 +55,8 @@ extension NFSState {
         return hash >> 2
     }
 
-    /// A volume by its name, perhaps at a version, or to be changed.
-    mutating func volume(_ name: [UInt8], of directory: FileHandle, _ run: inout CompoundRun) throws(Stop) -> FileHandle {
-        if name.count > Self.workingCopy.count, name.suffix(Self.workingCopy.count).elementsEqual(Self.workingCopy) {
-            guard case .object(let newest, _) = try volume(Array(name.dropLast(Self.workingCopy.count)), of: directory, &run),
-                newest.follows
-            else {
-                throw .status(.noent)
-            }
-            return .object(ExportID(newest.id, isWorkingCopy: true), .root)
-        }
-        let parts = name.split(separator: UInt8(ascii: "@"), maxSplits: 1, omittingEmptySubsequences: false)
-        let entries = entries(of: directory, try exports(&run, 1))
-        guard let entry = entries.first(where: { $0.name.utf8.elementsEqual(parts[0]) }), case .object(let newest, _) = entry.handle else {
-            throw .status(.noent)
-        }
-        guard parts.count == 2 else { return entry.handle }
-        let digits = String(decoding: parts[1], as: UTF8.self)
-        guard let version = UInt64(digits), "\(version)" == digits else { throw .status(.noent) }
-        let found = FileHandle.object(ExportID(newest.id, version: VersionID(version)), .root)
-        do throws(Stop) { _ = try attributes(&run, 2, of: found) } catch {
-            // It is not kept any more, or does not exist yet.
-            guard case .status(.stale) = error else { throw error }
-            throw .status(.noent)
-        }
-        return found
-    }
-
     /// They only change when the exports do.
-    func pseudoAttributes(of directory: FileHandle, _ exports: [NFSExport]) -> FileAttributes {
+    func attributes(of directory: FileHandle, _ exports: [NFSExport]) -> FileAttributes {
         let entries = entries(of: directory, exports)
         let number: UInt64 =
             switch directory {
