@@ -18,7 +18,7 @@ import Workloads
 
     /// A cluster with a volume and a writer at each region.
     private struct Scene {
-        var world: World
+        var sim: Simulator
         private var chance: SeededGenerator
 
         init(seed: UInt64, regions count: Int) throws {
@@ -29,28 +29,30 @@ import Workloads
                 if !regions.contains(region) { regions.append(region) }
             }
             let options = WorldOptions(map: map, machines: regions.map { WorldOptions.Machines(region: $0, count: 1) })
-            world = World(options, seed: seed)
-            for node in world.hosts.indices { world.after(Int64(chance.below(50)) * 1_000_000, .fault(.restart(node))) }
-            let areUp = world.run(until: 60 * second) { world in
-                world.hosts.allSatisfy { $0.isUp && $0.state.catalog.nodes.count == world.hosts.count }
+            sim = Simulator(World(options, seed: seed))
+            for node in sim.world.hosts.indices { sim.world.after(Int64(chance.below(50)) * 1_000_000, .fault(.restart(node))) }
+            let areUp = sim.run(until: 60 * second) { sim in
+                sim.world.hosts.allSatisfy { $0.isUp && $0.state.catalog.nodes.count == sim.world.hosts.count }
             }
             try #require(areUp)
-            world.filesystems.append(FilesystemInWorld(name: "data", kind: .volume, home: regions[0]))
-            world.create(0, at: 0)
-            try #require(world.run(until: world.now + 60 * second) { $0.filesystems[0].id != nil && $0.isSettled })
+            sim.world.filesystems.append(FilesystemInWorld(name: "data", kind: .volume, home: regions[0]))
+            sim.world.create(0, at: 0)
+            try #require(sim.run(until: sim.world.now + 60 * second) { $0.world.filesystems[0].id != nil && $0.world.isSettled })
             var plan = ClientPlan(filesystem: 0, regions: regions, count: 1)
             (plan.stagedMax, plan.largeOneIn, plan.ifUnchangedPercent) = (1, 0, 0)
             // What a client of the command line waits for: requests outlast the gap, and none is given up within it.
             plan.deadlineMilliseconds = 30_000...30_000
-            world.addClients(plan)
+            sim.clientPool.addClients(plan, &sim.world)
         }
 
         /// Clients write, nodes measure their distances, leaders move where they should be.
-        mutating func settle() { _ = world.run(until: world.now + 20 * second + Int64(chance.below(3_000)) * 1_000_000) }
+        mutating func settle() { _ = sim.run(until: sim.world.now + 20 * second + Int64(chance.below(3_000)) * 1_000_000) }
 
         /// The node that leads the volume's group.
         var leader: Int? {
-            world.hosts.firstIndex { host in host.isUp && host.state.view.groups.contains { $0.filesystem != nil && $0.role == "leader" } }
+            sim.world.hosts.firstIndex { host in
+                host.isUp && host.state.view.groups.contains { $0.filesystem != nil && $0.role == "leader" }
+            }
         }
 
         /// Nanoseconds until somebody, and until a client of each region that is left, has an acknowledgement that the lost
@@ -58,34 +60,34 @@ import Workloads
         mutating func commitsGoOn(after moment: Int64, without lost: Int, bound: Int64) -> (first: Int64?, all: Int64?) {
             // Whatever it said before its end has arrived by then: no way on the map is longer.
             let late = moment + second / 2
-            let writers = world.clients.filter { $0.node != lost }.map(\.index)
-            func times(_ world: World) -> [Int64?] {
-                var first: [Int64?] = Array(repeating: nil, count: world.clients.count)
-                for commit in world.histories.volumes[0]?.commits ?? [] {
+            let writers = sim.clientPool.clients.filter { $0.node != lost }.map(\.index)
+            func times(_ sim: Simulator) -> [Int64?] {
+                var first: [Int64?] = Array(repeating: nil, count: sim.clientPool.clients.count)
+                for commit in sim.world.histories.volumes[0]?.commits ?? [] {
                     guard let ended = commit.ended, ended > late, case .published = commit.outcome else { continue }
                     first[commit.client] = min(first[commit.client] ?? .max, ended)
                 }
                 return writers.map { first[$0].map { $0 - moment } }
             }
-            _ = world.run(until: moment + bound) { world in times(world).allSatisfy { $0 != nil } }
-            let all = times(world).compactMap { $0 }
+            _ = sim.run(until: moment + bound) { sim in times(sim).allSatisfy { $0 != nil } }
+            let all = times(sim).compactMap { $0 }
             return (all.min(), all.count == writers.count ? all.max() : nil)
         }
 
         mutating func allKnow(_ lost: Int, after moment: Int64, bound: Int64) -> Int64? {
-            let id = world.hosts[lost].id
-            let doKnow = world.run(until: moment + bound, every: 10_000_000) { world in
-                world.hosts.allSatisfy { host in
+            let id = sim.world.hosts[lost].id
+            let doKnow = sim.run(until: moment + bound, every: 10_000_000) { sim in
+                sim.world.hosts.allSatisfy { host in
                     !host.isUp || host.state.view.members.contains { $0.record.id == id && $0.record.status == .dead }
                 }
             }
-            return doKnow ? world.now - moment : nil
+            return doKnow ? sim.world.now - moment : nil
         }
 
         /// Machines that run, and that somebody took for dead.
         var blamed: [String] {
-            world.hosts.filter(\.isUp).flatMap { host in
-                host.state.view.members.filter { world.hosts[World.index(of: $0.record.id)].isUp && $0.record.status == .dead }.map {
+            sim.world.hosts.filter(\.isUp).flatMap { host in
+                host.state.view.members.filter { sim.world.hosts[World.index(of: $0.record.id)].isUp && $0.record.status == .dead }.map {
                     "n\(host.index + 1) takes \($0.record.id) for dead"
                 }
             }
@@ -98,15 +100,15 @@ import Workloads
         var scene = try Scene(seed: seed, regions: seed % 3 == 0 ? 5 : 3)
         scene.settle()
         let lost = try #require(scene.leader)
-        let moment = scene.world.now
-        scene.world.crash(lost, isSudden: seed % 2 == 0)
+        let moment = scene.sim.world.now
+        scene.sim.crash(lost, isSudden: seed % 2 == 0)
         let commits = scene.commitsGoOn(after: moment, without: lost, bound: 4 * Self.second)
         #expect(commits.first != nil, "seed \(seed): no commit within 4 s")
         #expect(commits.all != nil, "seed \(seed): some region has no commit within 4 s")
         let known = scene.allKnow(lost, after: moment, bound: 8 * Self.second)
         #expect(known != nil, "seed \(seed): not all know within 8 s")
         #expect(scene.blamed == [], "seed \(seed)")
-        #expect(scene.world.violations.isEmpty, "seed \(seed): \(scene.world.violations.map(\.description))")
+        #expect(scene.sim.world.violations.isEmpty, "seed \(seed): \(scene.sim.world.violations.map(\.description))")
         print("failover seed \(seed): \((commits.first ?? 0) / 1_000_000) \((commits.all ?? 0) / 1_000_000) \((known ?? 0) / 1_000_000) ms")
     }
 

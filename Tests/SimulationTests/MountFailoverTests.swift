@@ -9,7 +9,7 @@ import Testing
     private func violations(seed: UInt64, mutant: NodeMutant? = nil) throws -> [Violation] {
         let scenario = try Scenario(settings: SettingsLibrary.scenario("mount-failover"), map: SettingsLibrary.map("aws"))
         var run = ClusterRun(scenario, seed: seed, mutant: nil, storage: nil, sink: nil)
-        run.world.nodeMutant = mutant
+        run.sim.world.nodeMutant = mutant
         return run.run().violations
     }
 
@@ -23,7 +23,7 @@ import Testing
         // Only a writer whose node misses the revocation of its lease still commits.
         let isCaught = (1...30 as ClosedRange<UInt64>).contains { seed in
             var run = ClusterRun(scenario, seed: seed, mutant: nil, storage: nil, sink: nil)
-            run.world.nodeMutant = .formerWriterAdmitted
+            run.sim.world.nodeMutant = .formerWriterAdmitted
             return run.run().violations.contains { $0.kind == .volume }
         }
         #expect(isCaught)
@@ -47,7 +47,7 @@ import Testing
         scenario.mounts[0].isExclusive = true
         let seed = (1...200 as ClosedRange<UInt64>).first { seed in
             var run = ClusterRun(scenario, seed: seed, mutant: nil, storage: nil, sink: nil)
-            run.world.nodeMutant = .syncWithoutLease
+            run.sim.world.nodeMutant = .syncWithoutLease
             return run.run().violations.contains { $0.text.contains("was synced under claim") }
         }
         #expect(Simulation.run(scenario, seed: try #require(seed)).violations == [])

@@ -83,14 +83,14 @@ import Testing
         })
     func isSeenWhenCheckedAtOnce(pin: Pin) throws {
         var run = ClusterRun(try pin.scenario(), seed: pin.seed, mutant: pin.mutant, storage: NodeStorage.maker(), sink: nil)
-        run.world.checkBatch = CheckBatch(operations: 1, volumeRecords: 1)
+        run.sim.historyChecker.batch = CheckBatch(operations: 1, volumeRecords: 1)
         #expect(run.run().violations.contains { $0.kind == pin.mutant.kind })
     }
 
     @Test(arguments: Tier.cases(1...12 as ClosedRange<UInt64>, quick: 3))
     func checkingAtOnceFindsNothingWhereNothingIs(seed: UInt64) {
         var run = ClusterRun(.swarm(Self.map, seed: seed), seed: seed, mutant: nil, storage: NodeStorage.maker(), sink: nil)
-        run.world.checkBatch = CheckBatch(operations: 1, volumeRecords: 1)
+        run.sim.historyChecker.batch = CheckBatch(operations: 1, volumeRecords: 1)
         #expect(run.run().violations == [])
     }
 }

@@ -54,7 +54,7 @@ struct ReturningHosts {
         regions = map.regions.prefix(3).map(\.id)
         let world = WorldOptions(map: map, machines: regions.map { WorldOptions.Machines(region: $0, count: 1) })
         (run, random) = (WorkloadRun(WorkloadRun.Options(world: world, seed: seed, costs: .none)), SeededGenerator(seed: seed))
-        run.world.nodeMutant = mutant
+        run.sim.world.nodeMutant = mutant
         try run.start()
         volume = try run.create("hosts", .volume, home: regions[0])
     }
@@ -84,14 +84,14 @@ struct ReturningHosts {
             [.cut(from: [place], to: others), .cut(from: others, to: [place])], [.pause(place, nanoseconds: 8_000_000_000)],
             [.crash(third, isSudden: true)], [.stallDisk(third, nanoseconds: 5_000_000_000)],
         ]
-        for fault in faults[random.below(faults.count)] { run.world.after(0, .fault(fault)) }
+        for fault in faults[random.below(faults.count)] { run.sim.world.after(0, .fault(fault)) }
         run.pass(.milliseconds(random.below(3_000)))
         let claim = course == .fenced ? try changeWriter(nil, in: away) : 0
         let second = try host(in: away, claim: claim)
         if course == .tidied { try ask(second, .remove(path: FilePath(data)!, recursive: false)) }
         try put([3], as: course == .bypassed ? other : data, by: second)
         try commit(second, recovered: false)
-        run.world.after(Int64(random.below(5_000)) * 1_000_000, .fault(.healAll))
+        run.sim.world.after(Int64(random.below(5_000)) * 1_000_000, .fault(.healAll))
         try commit(first, recovered: course == .recovered || course == .bypassed)
         run.pass(.seconds(15))
         if claim != 0 { try changeWriter(claim, in: away) }

@@ -89,10 +89,10 @@ import Workloads
 
     @Test func aMountReadsEachByteOnceAndPrefersItsOwnMachine() throws {
         var volume = try Volume()
-        let place = volume.run.world.hosts[0].place
-        let before: UInt64 = volume.run.world.bytesSent(place, place)
+        let place = volume.run.sim.world.hosts[0].place
+        let before: UInt64 = volume.run.sim.world.bytesSent(place, place)
         try volume.read()
-        let (statistics, sent) = (volume.run.world.statistics, volume.run.world.bytesSent(place, place) - before)
+        let (statistics, sent) = (volume.run.sim.world.statistics, volume.run.sim.world.bytesSent(place, place) - before)
         #expect(statistics.directReads == 8 && statistics.directReadFallbacks == 0)
         let expected: Range<UInt64> = 500_000..<6_000_000
         #expect(expected.contains(sent), "about a third of the chunks are only on other nodes")
@@ -107,19 +107,19 @@ import Workloads
 
     @Test func aMountAvoidsAHolderThatIsPaused() throws {
         var volume = try Volume()
-        volume.run.world.hosts[1].pausedUntil = volume.run.world.now + 60_000_000_000
+        volume.run.sim.world.hosts[1].pausedUntil = volume.run.sim.world.now + 60_000_000_000
         try volume.read()
-        let statistics = volume.run.world.statistics
+        let statistics = volume.run.sim.world.statistics
         #expect(statistics.directReads == 8 && statistics.directReadFallbacks == 0)
     }
 
     @Test func aMountFallsBackIfTheHoldersLackAChunk() throws {
         var volume = try Volume()
-        for host in volume.run.world.hosts[1...2] {
+        for host in volume.run.sim.world.hosts[1...2] {
             for chunk in host.disk.chunkOrder { host.disk.drop(chunk) }
         }
         try volume.read()
-        let statistics = volume.run.world.statistics
+        let statistics = volume.run.sim.world.statistics
         #expect(statistics.directReadFallbacks > 0 && statistics.directReads < 8)
     }
 }

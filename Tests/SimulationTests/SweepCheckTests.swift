@@ -26,18 +26,18 @@ import Testing
         let scenario = try Scenario(settings: SettingsFile.parse(text, name: "s.yaml"), map: SettingsLibrary.map("toy"))
         var run = ClusterRun(scenario, seed: 1, mutant: mutant, storage: NodeStorage.maker(), sink: nil)
         _ = run.run()
-        #expect((run.world.hosts[0].disk.storage != nil) == (storage == "real"))
+        #expect((run.sim.world.hosts[0].disk.storage != nil) == (storage == "real"))
         return run
     }
 
     /// The other replicas have the chunk and repair brings it back, so that no other checker sees anything.
     @Test(arguments: ["stand-in", "real"]) func oneCopyOfSeveralIsSeen(storage: String) throws {
-        let found = try run(storage, mutant: .marksLost).world.violations
+        let found = try run(storage, mutant: .marksLost).sim.world.violations
         #expect(!found.isEmpty && found.allSatisfy { $0.kind == .content && $0.text.hasPrefix("n1 swept chunk") }, "\(found)")
     }
 
     @Test(arguments: ["stand-in", "real"]) func whoKnowsNoNameMaySweepAllButTheLastCopy(storage: String) throws {
-        var world = try run(storage).world
+        var world = try run(storage).sim.world
         #expect(world.violations == [] && world.statistics.swept > 0)
         let files = try #require(world.replica(of: 0))
         let chunk = try #require(try NamedChunks(files.namespace).chunks.first)

@@ -45,17 +45,17 @@ import Testing
         scenario.clients[0].largeOneIn = 1
         var run = ClusterRun(scenario, seed: 1, mutant: nil, storage: nil, sink: nil)
         #expect(run.run().violations.isEmpty)
-        let files = try #require(run.world.replica(of: 0))
+        let files = try #require(run.sim.world.replica(of: 0))
         var named = NamedChunks()
         try named.add(files.namespace.tree)
         let chunk = try #require(named.chunks.first)
-        let holder = try #require(run.world.hosts.first { $0.disk.holds(chunk) })
-        for host in run.world.hosts where host !== holder { host.disk.decay(chunk) }
-        run.world.checkContent(files, "data")
-        #expect(run.world.violations.isEmpty)
+        let holder = try #require(run.sim.world.hosts.first { $0.disk.holds(chunk) })
+        for host in run.sim.world.hosts where host !== holder { host.disk.decay(chunk) }
+        run.sim.world.checkContent(files, "data")
+        #expect(run.sim.world.violations.isEmpty)
         holder.isLeftOut = true
-        run.world.checkContent(files, "data")
-        #expect(run.world.violations.map(\.kind) == [.content])
+        run.sim.world.checkContent(files, "data")
+        #expect(run.sim.world.violations.map(\.kind) == [.content])
     }
 
     /// What only an older version names is missing, too; and the checker, which does not ask the collector, comes to the same names.
@@ -64,7 +64,7 @@ import Testing
         scenario.clients[0].largeOneIn = 1
         var run = ClusterRun(scenario, seed: 1, mutant: nil, storage: nil, sink: nil)
         #expect(run.run().violations.isEmpty)
-        let files = try #require(run.world.replica(of: 0))
+        let files = try #require(run.sim.world.replica(of: 0))
         var (newest, all) = (NamedChunks(), NamedChunks())
         try newest.add(files.namespace.tree)
         for version in files.namespace.history.versions { try all.add(version.tree) }
@@ -72,16 +72,16 @@ import Testing
         files.namespace.forEachReferencedChunk { marked.insert($0.id) }
         #expect(Set(all.chunks) == marked)
         let chunk = try #require(all.chunks.first { !newest.chunks.contains($0) })
-        for host in run.world.hosts { host.disk.decay(chunk) }
-        run.world.checkContent(files, "data")
-        #expect(run.world.violations.map(\.kind) == [.content])
+        for host in run.sim.world.hosts { host.disk.decay(chunk) }
+        run.sim.world.checkContent(files, "data")
+        #expect(run.sim.world.violations.map(\.kind) == [.content])
     }
 
     @Test func anOlderVersionIsReadInTheEnd() throws {
         var run = ClusterRun(try scenario("volume"), seed: 1, mutant: nil, storage: nil, sink: nil)
         #expect(run.run().violations.isEmpty)
-        let reader = try #require(run.world.clients.first { $0.pinned != nil })
-        let newest = try #require(run.world.replica(of: 0)).namespace.version.rawValue
+        let reader = try #require(run.sim.clientPool.clients.first { $0.pinned != nil })
+        let newest = try #require(run.sim.world.replica(of: 0)).namespace.version.rawValue
         #expect(reader.isDone && reader.volume.version == reader.pinned)
         #expect(reader.pinned.map { (1..<newest).contains($0) } == true)
     }
@@ -110,7 +110,7 @@ import Testing
     @Test func whatIsUndecidedIsNotTakenForRight() throws {
         func run(_ expect: String = "") throws -> RunResult {
             var run = ClusterRun(try scenario("nfs", expect), seed: 1, mutant: nil, storage: nil, sink: nil)
-            run.world.statistics.checks.countUndecided(.linearizability, 2)
+            run.sim.world.statistics.checks.countUndecided(.linearizability, 2)
             return run.run()
         }
         let plain = try run()

@@ -95,7 +95,7 @@ extension Simulation {
             return GossipRun.run(scenario, seed: seed, replay: replay, sink: sink) { _ in !replay.isStopped }
         }
         var run = ClusterRun(scenario, seed: seed, mutant: mutant, storage: storage, sink: sink)
-        run.world.replay = replay
+        run.sim.replay = replay
         run.onProgress = { _ in !replay.isStopped }
         return run.run()
     }

@@ -162,29 +162,6 @@ package struct RunTimeline: Sendable {
 }
 
 extension World {
-    /// What a client's job came to, for the time line.
-    mutating func noteJob(_ index: Int, _ job: Job, isDone: Bool) {
-        // What verifies in the end is nobody's work.
-        guard timeline != nil, job.kind != .status, job.kind != .clone, clients[index].script == nil else { return }
-        let kind: RunTimeline.Kind
-        switch (filesystems[clients[index].plan.filesystem].kind, job.kind) {
-        case (.nfs, _): kind = .nfs
-        case (.volume, .commit): kind = .commit
-        case (.volume, _): kind = .volume
-        }
-        let (region, latency) = (hosts[clients[index].node].region, now - job.began - (job.isHolding ? job.hold : 0))
-        timeline?.note(kind, region, at: now, latency: latency, isDone: isDone)
-        if clients[index].plan.onlyWrites { writeTimeline?.note(kind, region, at: now, latency: latency, isDone: isDone) }
-    }
-
-    /// No node of the client's region is up: whatever it would have done next fails.
-    mutating func noteNobodyUp(_ index: Int, in region: RegionID) {
-        let plan = clients[index].plan
-        guard timeline != nil, clients[index].script == nil, plan.clones == 0 else { return }
-        let kinds: [RunTimeline.Kind] = filesystems[plan.filesystem].kind == .nfs ? [.nfs] : [.volume, .commit]
-        for kind in kinds { timeline?.note(kind, region, at: now, latency: 0, isDone: false) }
-    }
-
     mutating func closeTimeline() {
         guard timeline != nil else { return }
         timeline?.close()

@@ -1,7 +1,7 @@
 import Primitives
 
 /// What clients did and saw, as they saw it. The checkers know nothing else, but for what lies on
-/// disks at the end. What has been checked is dropped (`World+Checking`).
+/// disks at the end. What has been checked is dropped (`HistoryChecker`).
 struct Histories {
     private var values: UInt64 = 0
     private var edits = EditedValues()
@@ -164,7 +164,7 @@ struct RegisterOperation: Hashable {
         self.ended = ended
     }
 
-    init(_ job: Job, ended: Int64?, _ end: World.JobEnd) {
+    init(_ job: Job, ended: Int64?, _ end: ClientPool.JobEnd) {
         began = job.began
         self.ended = ended
         switch (job.kind, end) {

@@ -1,4 +1,6 @@
 import Catalog
+import FileAPI
+import FileServer
 import Membership
 import Namespace
 import NodeCore
@@ -52,18 +54,7 @@ extension World {
         return nil
     }
 
-    mutating func checkAtEnd() {
-        finishNFSClients()
-        finishFiles()
-        for place in filesystems.indices {
-            guard !filesystems[place].isGone, let files = replica(of: place) else { continue }
-            noteSpread(files, place)
-            checkContent(files, filesystems[place].name)
-            guard filesystems[place].kind == .volume else { continue }
-            finishVolume(place, files)
-            checkTags(files, place)
-            checkExclusiveWriters(of: place, files.namespace.history)
-        }
+    mutating func noteFeatures() {
         if residency != nil { statistics.coverage.features.insert(.regions) }
         if residency?.requestTimes.isEmpty == false, residentRecord?.policy.scope.target != residency?.firstScope {
             statistics.coverage.features.insert(.regionChanges)
@@ -73,7 +64,7 @@ extension World {
     }
 
     /// Content counts as spread if a machine without a replica stores some.
-    private mutating func noteSpread(_ files: FilesMachine, _ place: Int) {
+    mutating func noteSpread(_ files: FilesMachine, _ place: Int) {
         guard filesystems[place].kind == .volume, let plan = plan(of: place), let named = try? NamedChunks(files.namespace) else { return }
         let others = hosts.filter { !plan.contains($0.id) && plan.regions.contains($0.region) }
         if others.contains(where: { host in named.chunks.contains { host.disk.stored($0) } }) {
@@ -97,6 +88,132 @@ extension World {
             !hosts.indices.contains { !hosts[$0].isLeftOut && isSound(chunk, $0) } && !isLegitimatelyLost(chunk)
         }
         if let missing { violate(.content, "\(name) names chunk \(missing), which no disk holds") }
+    }
+
+    /// Of the machines that are up, what the one has that has applied most.
+    func newestReplica(of place: Int) -> FilesMachine? {
+        guard let id = filesystems[place].id, let newest = newestHost(of: id) else { return nil }
+        return hosts[newest].state.machine(of: id)?.files
+    }
+
+    /// Of a volume so many versions before the newest, spread over those that are kept and of which the checker knows what they
+    /// held; none where there is no such version.
+    func olderVersions(of place: Int, _ count: Int) -> [UInt64] {
+        guard filesystems[place].kind == .volume, let files = newestReplica(of: place) else { return [] }
+        let known = max(1, histories.volumes[place]?.checker.oldest ?? 0)
+        let older = files.namespace.history.versions.map { $0.id.rawValue }.filter { $0 >= known }.dropLast()
+        return older.isEmpty ? [] : (0..<count).map { older[older.count * (2 * $0 + 1) / (2 * count)] }
+    }
+
+    func newestHost(of id: FilesystemID) -> Int? {
+        // A network file system has no versions, and one that stays cut off is behind.
+        var newest: (place: Int, applied: UInt64)?
+        for place in hosts.indices where hosts[place].isUp {
+            let applied = hosts[place].ask { $0.applied(of: id) }
+            if applied > newest?.applied ?? 0 { newest = (place, applied) }
+        }
+        return newest?.place
+    }
+
+    /// The files of `d` in a tree and what they hold, put together from the model's own contents.
+    func values(in tree: NamespaceTree) -> [Int: UInt64] {
+        var out: [Int: UInt64] = [:]
+        guard let directory = try? tree.walk(Client.directory, followLast: true),
+            let page = try? tree.list(directory.inode, after: 0, limit: 10_000)
+        else { return out }
+        for entry in page.entries {
+            guard let file = Int(String(decoding: entry.name.dropFirst(), as: UTF8.self)) else { continue }
+            out[file] = content(of: entry.attributes, in: tree).flatMap { histories.value(of: $0) } ?? .max
+        }
+        return out
+    }
+
+    func content(of file: FileAttributes, in tree: NamespaceTree) -> Content? {
+        switch try? tree.content(of: file.inode, offset: 0, length: UInt32(clamping: file.size)) {
+        case .inline(let bytes, _)?: return Content(bytes)
+        case .extents(let extents, let under, let length, _)?:
+            var whole = Content(tag: Content.zeroTag, length: UInt64(length)).overlaid(Content(under), at: 0)
+            for extent in extents {
+                guard let piece = contents[extent.chunk.id] else { return nil }
+                whole = whole.overlaid(piece.slice(UInt64(extent.chunkOffset), extent.length), at: extent.offset)
+            }
+            return whole
+        default: return nil
+        }
+    }
+
+    /// What is in chunks that no disk has had for a while is forgotten: nothing that was on its way then is so still.
+    mutating func forgetContents() {
+        guard now >= contentLook.next else { return }
+        contentLook.next = now + max(options.garbageGrace.inNanoseconds, 1_800_000_000_000)
+        var gone: Set<ChunkID> = []  // looked up only
+        var known: [ChunkID] = []
+        for id in contentLook.order {
+            if hosts.contains(where: { $0.disk.stored(id) }) {
+                known.append(id)
+            } else if contentLook.gone.contains(id) {
+                contents[id] = nil
+                takenCopies[id] = nil
+            } else {
+                known.append(id)
+                gone.insert(id)
+            }
+        }
+        contentLook.order = known
+        contentLook.gone = gone
+    }
+
+    /// Whether a client has ended what it began, or is where nobody helps it.
+    func isDone(_ client: Client) -> Bool { client.isDone || hosts[client.node].isLeftOut }
+    func isDone(_ client: NFSClient) -> Bool { client.isDone || hosts[client.node].isLeftOut }
+
+    /// Records a copy of the file system as a read of every file, including those that the copy lacks.
+    mutating func recordReads(of files: [Int: UInt64], in place: Int, began: Int64, ended: Int64) {
+        for file in Set(files.keys).union(histories.files(of: place)).sorted() {
+            statistics.checks.count(.linearizability)
+            histories.register(place, file, RegisterOperation(kind: .read, value: files[file], began: began, ended: ended))
+        }
+    }
+
+    /// Each group of a network file system as its clone has it: all of it is from one moment.
+    mutating func tellNames(of filesystem: Int, in tree: NamespaceTree, _ client: Int, _ began: Int64, _ ended: Int64) {
+        for group in names.groups where group.filesystem == filesystem {
+            let views = views(of: group, in: tree, client, began, ended)
+            guard !views.isEmpty else { continue }
+            statistics.checks.count(.linearizability)
+            names.add(NamesOperation(client: client, call: .together(views), answer: .done, began: began, ended: ended), group)
+        }
+    }
+
+    /// What a client would see of a group that looked at all of it.
+    func views(of group: NamesGroup, in tree: NamespaceTree, _ client: Int, _ began: Int64, _ ended: Int64) -> [NamesOperation] {
+        guard let top = try? tree.walk(group.path, followLast: true), let page = try? tree.list(top.inode, after: 0, limit: 100) else {
+            return []
+        }
+        var out: [NamesOperation] = []
+        func tell(_ call: NamesOperation.Call, _ answer: NamesOperation.Answer) {
+            out.append(NamesOperation(client: client, call: call, answer: answer, began: began, ended: ended))
+        }
+        tell(.list, .names(Self.numbers(page.entries, isTop: true)))
+        var seen = page.entries
+        for entry in page.entries where entry.attributes.type == .directory {
+            guard let inside = try? tree.list(entry.attributes.inode, after: 0, limit: 100) else { continue }
+            tell(.listDirectory(entry.attributes.inode.rawValue), .names(Self.numbers(inside.entries, isTop: false)))
+            seen += inside.entries
+        }
+        for entry in seen where entry.attributes.type == .file {
+            guard let content = content(of: entry.attributes, in: tree) else { continue }
+            tell(.read(entry.attributes.inode.rawValue, length: .max / 2), .bytes(content))
+        }
+        return out
+    }
+
+    static func numbers(_ entries: [FileEntry], isTop: Bool) -> [UInt64] {
+        let wanted = isTop ? NamesGroup.fileNames + NamesGroup.directoryNames : ["e"]
+        var out = wanted.map { name in entries.first { $0.name.elementsEqual(name.utf8) }?.attributes.inode.rawValue ?? 0 }
+        // What nobody made.
+        if entries.contains(where: { entry in !wanted.contains { entry.name.elementsEqual($0.utf8) } }) { out.append(.max) }
+        return out
     }
 }
 
@@ -128,4 +245,11 @@ struct NamedChunks {
             }
         }
     }
+}
+
+/// Which chunks' contents are remembered, in the order in which they came, and which of them no disk had at the last look.
+struct ContentLook {
+    var order: [ChunkID] = []
+    var gone: Set<ChunkID> = []  // looked up only
+    var next: Int64 = 0
 }

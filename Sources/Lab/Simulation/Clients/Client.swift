@@ -309,4 +309,6 @@ struct VolumeView {
         staged = []
         changes = []
     }
+
+    var stagedWrites: [CommitRecord.Write] { staged.map { CommitRecord.Write(file: $0.file, tag: $0.tag) } }
 }

@@ -21,7 +21,7 @@ extension WorkloadRun {
 
     package mutating func closeSession(_ session: SessionID, in region: RegionID) {
         guard let node = try? place(region) else { return }
-        world.complete(.closeSession(session), node, after: 1_000)
+        sim.world.complete(.closeSession(session), node, after: 1_000)
     }
 
     /// One operation; `payload`: how many new bytes go with it. The answer's data is told by its length.
@@ -29,7 +29,7 @@ extension WorkloadRun {
         throws(FileFailure) -> (outcome: FileOutcome, dataBytes: UInt64)
     {
         let node = try place(region)
-        let buffer = payload.map { world.hosts[node].insert(Content(tag: world.chance.next() | 1, length: $0)) }
+        let buffer = payload.map { sim.world.hosts[node].insert(Content(tag: sim.world.chance.next() | 1, length: $0)) }
         let (outcome, data) = try perform(operation, session, node, buffer)
         return (outcome, data.length)
     }
@@ -39,7 +39,7 @@ extension WorkloadRun {
         throws(FileFailure) -> (FileValue, [UInt8])
     {
         let node = try place(region)
-        let buffer = content.map { world.hosts[node].insert(Content($0)) }
+        let buffer = content.map { sim.world.hosts[node].insert(Content($0)) }
         let (outcome, data) = try perform(operation, session, node, buffer)
         return (outcome.value, data.bytes)
     }
@@ -58,7 +58,7 @@ extension WorkloadRun {
     }
 
     private func place(_ region: RegionID) throws(FileFailure) -> Int {
-        guard let node = world.hosts.firstIndex(where: { $0.region == region }) else {
+        guard let node = sim.world.hosts.firstIndex(where: { $0.region == region }) else {
             throw FileFailure(.unavailable, operation: "call", object: region.name, cause: "no simulated node is there")
         }
         return node
@@ -67,19 +67,13 @@ extension WorkloadRun {
     /// Asks a node and lets time pass until it answers, two minutes at most.
     private mutating func ask(_ node: Int, _ make: (RequestID, Instant) -> Event) -> (Reply, Content)? {
         let limit: Int64 = 120_000_000_000
-        let request = RequestID(world.hosts[node].nextRequest)
-        world.hosts[node].nextRequest += 1
-        world.hosts[node].requests[request] = World.singleCall
-        world.lastAnswer = nil
-        let deadline = Instant(nanoseconds: world.hosts[node].clock.local(world.now) + limit)
-        world.complete(make(request, deadline), node, after: 1_000)
-        let end = world.now + limit + 5_000_000_000
-        while world.lastAnswer == nil { guard world.step(until: end) else { return nil } }
-        return world.lastAnswer
+        let request = sim.world.hosts[node].newRequest()
+        sim.world.hosts[node].requests[request] = Simulator.singleCall
+        sim.lastAnswer = nil
+        let deadline = Instant(nanoseconds: sim.world.hosts[node].clock.local(sim.world.now) + limit)
+        sim.world.complete(make(request, deadline), node, after: 1_000)
+        let end = sim.world.now + limit + 5_000_000_000
+        while sim.lastAnswer == nil { guard sim.step(until: end) else { return nil } }
+        return sim.lastAnswer
     }
-}
-
-extension World {
-    /// Instead of a client's number: whoever asked waits for it itself.
-    static var singleCall: Int { .min }
 }

@@ -50,26 +50,26 @@ package struct WorkloadRun {
     /// Events between two looks at whether somebody wants it to stop.
     static let eventsAtOnce = 2_000
 
-    var world: World
+    var sim: Simulator
     /// Whether workloads run on modelled mounts.
     package var modelsMounts = false
 
     package init(_ options: Options) {
-        world = World(options.world, seed: options.seed)
-        world.costs = options.costs
+        sim = Simulator(World(options.world, seed: options.seed))
+        sim.cellPool.costs = options.costs
     }
 
-    package var now: Instant { Instant(nanoseconds: world.now) }
-    package var events: UInt64 { world.statistics.events }
+    package var now: Instant { Instant(nanoseconds: sim.world.now) }
+    package var events: UInt64 { sim.world.statistics.events }
 
     /// Idle time passes.
-    package mutating func pass(_ span: Duration) { world.run(until: world.now + span.inNanoseconds) }
+    package mutating func pass(_ span: Duration) { sim.run(until: sim.world.now + span.inNanoseconds) }
 
     /// Starts the machines and waits until they know each other.
     package mutating func start() throws(Failure) {
-        for node in world.hosts.indices { world.after(Int64(node) * 1_000_000, .fault(.restart(node))) }
-        let isUp = world.run(until: world.now + 60_000_000_000) { world in
-            world.hosts.allSatisfy { $0.isUp && $0.state.catalog.nodes.count == world.hosts.count }
+        for node in sim.world.hosts.indices { sim.world.after(Int64(node) * 1_000_000, .fault(.restart(node))) }
+        let isUp = sim.run(until: sim.world.now + 60_000_000_000) { sim in
+            sim.world.hosts.allSatisfy { $0.isUp && $0.state.catalog.nodes.count == sim.world.hosts.count }
         }
         guard isUp else { throw Failure(description: "the simulated cluster did not come up within a minute") }
         // Distances are known after some probes.
@@ -86,12 +86,12 @@ package struct WorkloadRun {
     }
 
     mutating func create(_ filesystem: FilesystemInWorld) throws(Failure) -> FilesystemID {
-        let place = world.filesystems.count
-        world.filesystems.append(filesystem)
+        let place = sim.world.filesystems.count
+        sim.world.filesystems.append(filesystem)
         let node = try self.node(in: filesystem.home)
-        world.create(place, at: node)
-        let isMade = world.run(until: world.now + 60_000_000_000) { $0.filesystems[place].id != nil && $0.isSettled }
-        guard isMade, let id = world.filesystems[place].id else {
+        sim.world.create(place, at: node)
+        let isMade = sim.run(until: sim.world.now + 60_000_000_000) { $0.world.filesystems[place].id != nil && $0.world.isSettled }
+        guard isMade, let id = sim.world.filesystems[place].id else {
             throw Failure(description: "the simulated file system \(filesystem.name) was not created within a minute")
         }
         // Its group elects a leader, which moves home.
@@ -107,41 +107,41 @@ package struct WorkloadRun {
         _ cells: [Cell], wirePercent: Int, faults: [(after: Duration, fault: Fault)] = [], shouldStop: () -> Bool,
         length: Duration = .zero, progress: (Instant) -> Void = { _ in }
     ) throws(Failure) -> [CellResult]? {
-        world.wirePercent = Int64(max(1, min(100, wirePercent)))
-        world.cells = []
+        sim.world.wirePercent = Int64(max(1, min(100, wirePercent)))
+        sim.cellPool.cells = []
         for cell in cells {
             // As the live comparison does: whoever prepares uses another node than whoever measures, where there is one.
             let first = try node(in: cell.cursor.task.region)
             let node = cell.cursor.isPreparation ? nodes(in: cell.cursor.task.region).last ?? first : first
-            world.cells.append(
+            sim.cellPool.cells.append(
                 WorkloadCell(cell.cursor, node: node, filesystem: cell.filesystem, kind: cell.cursor.task.kind, stamp: cell.stamp))
             if modelsMounts, let root = cell.cursor.mountRoot {
-                world.cells[world.cells.count - 1].mount = MountModel(cell.cursor.task, root: root)
+                sim.cellPool.cells[sim.cellPool.cells.count - 1].mount = MountModel(cell.cursor.task, root: root)
             }
         }
-        for (after, fault) in faults { world.after(after.inNanoseconds, .fault(fault)) }
-        for index in world.cells.indices { world.beginStep(index) }
-        let end = world.now + (length + Self.cellsMax).inNanoseconds
-        while !world.cells.allSatisfy(\.isDone) {
-            for _ in 0..<Self.eventsAtOnce where !world.cells.allSatisfy(\.isDone) {
-                guard world.step(until: end) else {
+        for (after, fault) in faults { sim.world.after(after.inNanoseconds, .fault(fault)) }
+        for index in sim.cellPool.cells.indices { sim.cellPool.beginStep(index, &sim.world) }
+        let end = sim.world.now + (length + Self.cellsMax).inNanoseconds
+        while !sim.cellPool.cells.allSatisfy(\.isDone) {
+            for _ in 0..<Self.eventsAtOnce where !sim.cellPool.cells.allSatisfy(\.isDone) {
+                guard sim.step(until: end) else {
                     throw Failure(description: "the simulated clients were not done after six hours of virtual time")
                 }
             }
             if shouldStop() { return nil }
             progress(now)
         }
-        defer { world.cells = [] }
-        if let violation = world.violations.first { throw Failure(description: "the simulated cluster failed a check: \(violation)") }
-        return world.cells.map { CellResult(samples: $0.samples, cursor: $0.cursor) }
+        defer { sim.cellPool.cells = [] }
+        if let violation = sim.world.violations.first { throw Failure(description: "the simulated cluster failed a check: \(violation)") }
+        return sim.cellPool.cells.map { CellResult(samples: $0.samples, cursor: $0.cursor) }
     }
 
     /// A region's nodes, by number.
-    package func nodes(in region: RegionID) -> [Int] { world.hosts.indices.filter { world.hosts[$0].region == region } }
-    package var nodes: [Int] { Array(world.hosts.indices) }
+    package func nodes(in region: RegionID) -> [Int] { sim.world.hosts.indices.filter { sim.world.hosts[$0].region == region } }
+    package var nodes: [Int] { Array(sim.world.hosts.indices) }
 
     private func node(in region: RegionID) throws(Failure) -> Int {
-        guard let node = world.hosts.firstIndex(where: { $0.region == region }) else {
+        guard let node = sim.world.hosts.firstIndex(where: { $0.region == region }) else {
             throw Failure(description: "no simulated node is in \(region)")
         }
         return node
@@ -149,22 +149,22 @@ package struct WorkloadRun {
 
     /// Whether content is in flight between nodes, including the answers to fetches that were cancelled.
     package var isTransferring: Bool {
-        let time = world.now
-        return world.hosts.contains { !$0.transfers.isEmpty } || world.connections.contains { $0.lastBulkArrival > time }
+        let time = sim.world.now
+        return sim.world.hosts.contains { !$0.transfers.isEmpty } || sim.world.connections.contains { $0.lastBulkArrival > time }
     }
 
     /// The size of the chunks on all disks.
     package var storedBytes: UInt64 {
-        world.hosts.reduce(0) { sum, host in host.disk.chunkOrder.reduce(sum) { $0 + (world.contents[$1]?.length ?? 0) } }
+        sim.world.hosts.reduce(0) { sum, host in host.disk.chunkOrder.reduce(sum) { $0 + (sim.world.contents[$1]?.length ?? 0) } }
     }
 
     /// Bytes sent so far over each direction between two regions.
     package var linkBytes: [(from: RegionID, to: RegionID, bytes: UInt64)] {
-        let regions = world.options.map.regions
+        let regions = sim.world.options.map.regions
         var out: [(from: RegionID, to: RegionID, bytes: UInt64)] = []
         for (a, from) in regions.enumerated() {
             for (b, to) in regions.enumerated() where a != b {
-                out.append((from.id, to.id, world.bytesSent(a, b)))
+                out.append((from.id, to.id, sim.world.bytesSent(a, b)))
             }
         }
         return out
@@ -186,10 +186,10 @@ extension WorkloadRun {
 
     /// As the newest catalog that a node has says it; nil where the file system is not known.
     package func leadership(of id: FilesystemID) -> Leadership? {
-        guard let place = world.filesystems.firstIndex(where: { $0.id == id }) else { return nil }
-        let records = world.hosts.filter(\.isUp).compactMap { $0.state.catalog.filesystems[id] }
+        guard let place = sim.world.filesystems.firstIndex(where: { $0.id == id }) else { return nil }
+        let records = sim.world.hosts.filter(\.isUp).compactMap { $0.state.catalog.filesystems[id] }
         guard let record = records.max(by: { $0.planRevision < $1.planRevision }) else { return nil }
-        let leader = world.leaderRegion(of: place)
+        let leader = sim.world.leaderRegion(of: place)
         return Leadership(
             leader: leader, wanted: record.leaderRegion, voters: record.plan.voters.map(\.region).sorted(),
             isSettled: record.isSettled && leader == record.leaderRegion)

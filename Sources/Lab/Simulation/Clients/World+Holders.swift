@@ -67,8 +67,7 @@ extension World {
     /// Nil if the holder would not respond before the client hedges.
     private func holderDiskTime(_ holder: Int, for node: Int) -> Int64? {
         guard hosts[holder].isUp, !isAsleep(holder), holder == node || isOpenPath(node, holder) else { return nil }
-        let stall: Int64 = max(0, hosts[holder].disk.stalledUntil - now)
-        return stall < HolderConnections.hedgeDelay ? stall + 50_000 * Int64(hosts[holder].disk.slowness) : nil
+        return hosts[holder].disk.stalledUntil - now < HolderConnections.hedgeDelay ? readDelay(holder) : nil
     }
 
     /// The request, and the uncompressed reply on the client's own connection. They share the link with the nodes' traffic.

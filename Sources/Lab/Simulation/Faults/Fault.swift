@@ -108,151 +108,116 @@ extension Fault {
     }
 }
 
-extension World {
+extension Simulator {
     mutating func apply(_ fault: Fault) {
-        guard !isFrozen || fault == .healAll else { return }
+        guard !world.isFrozen || fault == .healAll else { return }
         if case .atLeader(let filesystem, let fault, let end, let span) = fault {
             // Who led last, where it is lost and no other is elected yet.
-            guard let node = leader(of: filesystem) else { return trace.line(now, "nobody leads \(filesystems[filesystem].name)") }
+            guard let node = world.leader(of: filesystem) else {
+                return world.trace.line(world.now, "nobody leads \(world.filesystems[filesystem].name)")
+            }
             apply(fault.placed(on: node))
-            if let end { after(span.inNanoseconds, .fault(end.placed(on: node))) }
+            if let end { world.after(span.inNanoseconds, .fault(end.placed(on: node))) }
             return
         }
-        statistics.faults += 1
-        unrestUntil = max(unrestUntil, now + fault.span)
-        trace.line(now, "fault \(fault)")
+        world.statistics.faults += 1
+        world.unrestUntil = max(world.unrestUntil, world.now + fault.span)
+        world.trace.line(world.now, "fault \(fault)")
         // That machines start in the beginning is nothing that went wrong; nor is the mending in the end where nothing was broken.
-        if timeline?.hasBegun == true, fault != .healAll || statistics.faults > 1 {
+        if world.timeline?.hasBegun == true, fault != .healAll || world.statistics.faults > 1 {
             let text = words(fault)
-            timeline?.mark(fault: text, at: now)
+            world.timeline?.mark(fault: text, at: world.now)
         }
-        trace.fold(0xFA ^ statistics.faults)
+        world.trace.fold(0xFA ^ world.statistics.faults)
         // The hash has it counted; people are told what went wrong.
-        if fault == .healAll { statistics.faults -= 1 }
+        if fault == .healAll { world.statistics.faults -= 1 }
         switch fault {
         case .cut(let from, let to):
-            if !from.isEmpty, !to.isEmpty { statistics.coverage.faults.insert(.partition) }
-            if from.count + to.count == hosts.count { noteLost(from.count < to.count ? from : to) }
-            setCuts(from, to, by: 1)
-        case .uncut(let from, let to): setCuts(from, to, by: -1)
-        case .closePorts(let node, let isClosed): hosts[node].hasClosedPorts = isClosed
+            if !from.isEmpty, !to.isEmpty { world.statistics.coverage.faults.insert(.partition) }
+            if from.count + to.count == world.hosts.count { world.noteLost(from.count < to.count ? from : to) }
+            world.setCuts(from, to, by: 1)
+        case .uncut(let from, let to): world.setCuts(from, to, by: -1)
+        case .closePorts(let node, let isClosed): world.hosts[node].hasClosedPorts = isClosed
         case .crash(let node, let isSudden): crash(node, isSudden: isSudden)
         case .restart(let node): restart(node)
-        case .pause(let node, let span): hosts[node].pausedUntil = max(hosts[node].pausedUntil, now + span)
+        case .pause(let node, let span): world.hosts[node].pausedUntil = max(world.hosts[node].pausedUntil, world.now + span)
         case .stallPackets: preconditionFailure("only scenarios of gossip stall packets")
-        case .stallDisk(let node, let span): hosts[node].disk.stalledUntil = max(hosts[node].disk.stalledUntil, now + span)
-        case .slowDisk(let node, let factor): hosts[node].disk.slowness = max(1, factor)
+        case .stallDisk(let node, let span):
+            world.hosts[node].disk.stalledUntil = max(world.hosts[node].disk.stalledUntil, world.now + span)
+        case .slowDisk(let node, let factor): world.hosts[node].disk.slowness = max(1, factor)
         case .fillDisk(let node, let isFull):
-            hosts[node].disk.isFull = isFull
-            if isFull { statistics.coverage.faults.insert(.fullDisk) }
-        case .failSync(let node): hosts[node].disk.storage?.failSync()
-        case .decay(let node, let count): decay(count, on: node)
+            world.hosts[node].disk.isFull = isFull
+            if isFull { world.statistics.coverage.faults.insert(.fullDisk) }
+        case .failSync(let node): world.hosts[node].disk.storage?.failSync()
+        case .decay(let node, let count): world.decay(count, on: node)
         case .replaceDisk(let node):
             crash(node, isSudden: true)
-            replaceDisk(node)
+            world.replaceDisk(node)
             // Founders that all return empty, and reach no survivor, would found the cluster again (docs/concepts/limits.md).
-            if operations != nil, hosts.count(where: \.isReplaced) > 1 { retire(node) } else { restart(node) }
+            if world.operations != nil, world.hosts.count(where: \.isReplaced) > 1 { retire(node) } else { restart(node) }
         case .rot(let node, let part): rot(part, on: node)
         case .stepClock(let node, let span):
-            hosts[node].clock.civilOffset += span
-            hasSteppedClock = true
-            if hosts[node].isUp { tellCivil(node) }
-        case .driftClock(let node, let ppm): hosts[node].clock.setDrift(ppm, at: now)
-        case .weather(let weather): self.weather = weather
-        case .shift(let a, let b, let span): change(a, b) { $0.shift = span }
-        case .lossy(let a, let b, let loss): change(a, b) { $0.loss = loss }
+            world.hosts[node].clock.civilOffset += span
+            world.hasSteppedClock = true
+            if world.hosts[node].isUp { world.tellCivil(node) }
+        case .driftClock(let node, let ppm): world.hosts[node].clock.setDrift(ppm, at: world.now)
+        case .weather(let weather): world.weather = weather
+        case .shift(let a, let b, let span): world.change(a, b) { $0.shift = span }
+        case .lossy(let a, let b, let loss): world.change(a, b) { $0.loss = loss }
         case .slowLink(let a, let b, let rate, let span):
-            let end = now + span
-            change(a, b) { $0.throttle = (bytesPerSecond: rate, until: end) }
-        case .leave(let node): if hosts[node].isUp { handle(.leave, on: node) }
+            let end = world.now + span
+            world.change(a, b) { $0.throttle = (bytesPerSecond: rate, until: end) }
+        case .leave(let node): if world.hosts[node].isUp { handle(.leave, on: node) }
         case .atLeader: preconditionFailure("is placed above")
         case .upgrade(let node, let oldest, let newest, let isPoisoned): upgrade(node, Program(oldest...newest, isPoisoned: isPoisoned))
-        case .setRegions(let stored, let onDemand): setRegions(RegionScope(stored: stored, onDemand: onDemand))
+        case .setRegions(let stored, let onDemand): world.setRegions(RegionScope(stored: stored, onDemand: onDemand))
         case .raiseLevel(let node): raiseLevel(node)
-        case .drain(let node): operations?.draining.append(node)
-        case .delete(let place, let span): delete(place, for: span)
-        case .scheduleSnapshots(let place): scheduleSnapshots(of: place)
+        case .drain(let node): world.operations?.draining.append(node)
+        case .delete(let place, let span): world.delete(place, for: span)
+        case .scheduleSnapshots(let place): world.scheduleSnapshots(of: place)
         case .healAll: healAll()
         }
     }
 
-    private mutating func setCuts(_ from: [Int], _ to: [Int], by step: Int) {
-        for a in from {
-            for b in to where a != b {
-                let place = link(a, b)
-                if step > 0 { cuts[place] += 1 } else if cuts[place] > 0 { cuts[place] -= 1 }
-            }
-        }
-    }
-
-    private mutating func change(_ a: RegionID, _ b: RegionID, _ body: (inout Path) -> Void) {
-        let regions = options.map.regions
-        guard let first = regions.firstIndex(where: { $0.id == a }), let second = regions.firstIndex(where: { $0.id == b }) else { return }
-        body(&paths[first * regionCount + second])
-        body(&paths[first != second ? second * regionCount + first : regionCount * regionCount + first])
-    }
-
-    private mutating func decay(_ count: Int, on node: Int) {
-        let names = hosts[node].disk.stored
-        guard !names.isEmpty else { return }
-        for _ in 0..<count {
-            let name = names[chance.below(names.count)]
-            let others = hosts.indices.count { $0 != node && hosts[$0].disk.stored(name) && isSound(name, $0) }
-            guard others > 0 else { continue }
-            noteTaken(name, node, isDecay: true)
-            statistics.coverage.faults.insert(.decay)
-            if let storage = storage(node) { storage.decay(name) } else { hosts[node].disk.decay(name) }
-        }
-    }
-
-    /// In milliseconds.
-    private static let shortRest = 10_000
-
     private mutating func healAll() {
-        isFrozen = true
-        for place in cuts.indices { cuts[place] = 0 }
-        weather.loss = min(weather.loss, 10)
-        weather.duplication = 0
-        weather.reordering = 0
-        for place in paths.indices { (paths[place].shift, paths[place].loss) = (0, 0) }
-        for place in paths.indices { paths[place].throttle = nil }
-        for node in hosts.indices where !hosts[node].isLeftOut {
+        world.isFrozen = true
+        for place in world.cuts.indices { world.cuts[place] = 0 }
+        world.weather.loss = min(world.weather.loss, 10)
+        world.weather.duplication = 0
+        world.weather.reordering = 0
+        for place in world.paths.indices { world.paths[place].heal() }
+        for node in world.hosts.indices where !world.hosts[node].isLeftOut {
             // A stopped process goes on when its time is over: what waits for it is in the heap.
             // Whoever is left with a program that does not do gets one that does.
-            if hosts[node].program.isPoisoned || !hosts.allSatisfy({ $0.program.understands(hosts[node].program) }) {
+            if world.hosts[node].program.isPoisoned || !world.hosts.allSatisfy({ $0.program.understands(world.hosts[node].program) }) {
                 upgrade(node, .bridge)
             }
             raiseLevel(node)
-            hosts[node].hasClosedPorts = false
-            hosts[node].disk.stalledUntil = 0
-            hosts[node].disk.slowness = 1
-            hosts[node].disk.isFull = false
-            hosts[node].space?.enlarge()
-            hosts[node].disk.storage?.heal()
-            if !hosts[node].isReplaced { restart(node) }
-            if hosts[node].isReplaced {
+            world.hosts[node].hasClosedPorts = false
+            world.hosts[node].disk.stalledUntil = 0
+            world.hosts[node].disk.slowness = 1
+            world.hosts[node].disk.isFull = false
+            world.hosts[node].space?.enlarge()
+            world.hosts[node].disk.storage?.heal()
+            if !world.hosts[node].isReplaced { restart(node) }
+            if world.hosts[node].isReplaced {
                 crash(node, isSudden: false)
                 // Cancels a restart that its supervisor has scheduled.
-                hosts[node].life += 1
+                world.hosts[node].life += 1
             }
         }
-        // Whoever rests for long does not begin another job, and is not waited for. Others come by themselves.
-        for index in clients.indices where clients[index].rests && clients[index].plan.thinkMilliseconds.upperBound > Self.shortRest {
-            schedule(index, after: 1_000_000)
-        }
-        for inside in hosts.indices where hosts[inside].isLeftOut && hosts[inside].isCutOff {
-            for outside in hosts.indices where !hosts[outside].isLeftOut {
-                cuts[link(inside, outside)] = 1
-                cuts[link(outside, inside)] = 1
+        clientPool.wakeRestingClients(&world)
+        for inside in world.hosts.indices where world.hosts[inside].isLeftOut && world.hosts[inside].isCutOff {
+            for outside in world.hosts.indices where !world.hosts[outside].isLeftOut {
+                world.cuts[world.link(inside, outside)] = 1
+                world.cuts[world.link(outside, inside)] = 1
             }
         }
     }
-}
 
-extension World {
     /// For people.
     private func words(_ fault: Fault) -> String {
-        func name(_ node: Int) -> String { "n\(node + 1) (\(hosts[node].region))" }
+        func name(_ node: Int) -> String { "n\(node + 1) (\(world.hosts[node].region))" }
         func names(_ nodes: [Int]) -> String { nodes.map { "n\($0 + 1)" }.joined(separator: " ") }
         func seconds(_ nanoseconds: Int64) -> String { "\(nanoseconds / 1_000_000) ms" }
         return switch fault {
@@ -281,14 +246,14 @@ extension World {
         case .lossy(let a, let b, let loss): "\(loss / 100) percent of packets between \(a) and \(b) are lost"
         case .slowLink(let a, let b, let rate, let span): "the link between \(a) and \(b) has \(rate / 125) kbit/s for \(seconds(span))"
         case .leave(let node): "\(name(node)) leaves"
-        case .atLeader(let place, _, _, _): "a fault hits the leader of \(filesystems[place].name)"
+        case .atLeader(let place, _, _, _): "a fault hits the leader of \(world.filesystems[place].name)"
         case .upgrade(let node, let oldest, let newest, let isPoisoned):
             "\(name(node)) restarts with wire versions \(oldest) to \(newest)\(isPoisoned ? ", and crashes on entries" : "")"
         case .setRegions(let stored, let onDemand): "the volume moves to \(stored), on demand in \(onDemand)"
         case .raiseLevel(let node): "\(name(node)) restarts with the newest feature level"
         case .drain(let node): "\(name(node)) is drained and removed"
-        case .delete(let place, let span): "\(filesystems[place].name) is deleted for \(seconds(span))"
-        case .scheduleSnapshots(let place): "snapshots of \(filesystems[place].name) are scheduled"
+        case .delete(let place, let span): "\(world.filesystems[place].name) is deleted for \(seconds(span))"
+        case .scheduleSnapshots(let place): "snapshots of \(world.filesystems[place].name) are scheduled"
         case .healAll: "all faults are cleared"
         }
     }

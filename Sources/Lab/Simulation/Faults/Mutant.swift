@@ -1,5 +1,7 @@
 import Consensus
+import FileAPI
 import NodeCore
+import Primitives
 
 /// Faults built in on purpose, to see that the checkers see them. For tests only: nothing but
 /// `atoll simulate --mutant` and the tests of this module sets one.
@@ -164,6 +166,26 @@ package enum Mutant: String, CaseIterable, Sendable {
         case .voteNotPersisted: .promiseForgotten
         case .returningReplicaForgets: .returningReplicaForgets
         default: nil
+        }
+    }
+
+    /// The request that a client sends in place of `operation`.
+    func altered(_ operation: FileOperation, on kind: FilesystemKind) -> FileOperation {
+        switch (self, operation) {
+        case (.reloadWithoutAsking, .reload(.latest, let discard)): return .reload(.local, discard: discard)
+        case (.lockShared, .lock(let handle, let range, true, let wait)):
+            return .lock(handle: handle, range: range, exclusive: false, wait: wait)
+        case (.sharedBesideExclusive, .lock(let handle, let range, false, _)), (.unlockIgnored, .unlock(let handle, let range)):
+            return .testLock(handle: handle, range: range, exclusive: false)
+        case (.ifUnchangedIgnored, .commit(let options)): return .commit(CommitOptions(ifUnchanged: false, message: options.message))
+        case (.rollbackToAnother, .rollback(let version)) where version.rawValue > 1: return .rollback(to: VersionID(version.rawValue - 1))
+        case (.tagOnAnother, .versions(.changeTag(let change, _))):
+            return .versions(.changeTag(TagChange(change.name, to: change.version.map { VersionID(max($0.rawValue, 1) - 1) })))
+        case (_, .versions(.restore(var restore))):
+            if self == .restoreTakesDirectory, kind == .volume { restore.path = Array("d".utf8) }
+            if self == .restoreKeepsNewer, kind == .nfs { restore.onlyMissing = true }
+            return .versions(.restore(restore))
+        default: return operation
         }
     }
 

@@ -21,16 +21,6 @@ package struct RottenPlace: Hashable, Sendable {
 // refuse, and say which file and where; then its operator gives it an empty disk, with which it counts as lost
 // (`DiskLosses` judges whether the cluster can do without). A snapshot that the log does not need may be passed over.
 extension World {
-    mutating func rot(_ part: RottenPart, on node: Int) {
-        let wasUp = hosts[node].isUp
-        crash(node, isSudden: true)
-        if let place = storage(node)?.rot(part) {
-            hosts[node].rotten = (part, place)
-            trace.line(now, "n\(node + 1): a bit decays in \(place.path) at \(place.offset)")
-        }
-        if wasUp { restart(node) }
-    }
-
     /// What a machine starts with that has something rotten; nil where it cannot start yet.
     mutating func restoredFromRot(_ part: RottenPart, _ place: RottenPlace, _ node: Int, _ storage: any WorldStorage) -> NodeState.Restored?
     {
@@ -75,5 +65,18 @@ extension World {
         hosts[node].rotten = nil
         hosts[node].store += 1_000
         hosts[node].disk.storage = makeStorage(node, hosts[node].store ^ cluster.clusterLow)
+    }
+
+    mutating func decay(_ count: Int, on node: Int) {
+        let names = hosts[node].disk.stored
+        guard !names.isEmpty else { return }
+        for _ in 0..<count {
+            let name = names[chance.below(names.count)]
+            let others = hosts.indices.count { $0 != node && hosts[$0].disk.stored(name) && isSound(name, $0) }
+            guard others > 0 else { continue }
+            noteTaken(name, node, isDecay: true)
+            statistics.coverage.faults.insert(.decay)
+            if let storage = storage(node) { storage.decay(name) } else { hosts[node].disk.decay(name) }
+        }
     }
 }

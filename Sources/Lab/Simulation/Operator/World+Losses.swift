@@ -9,18 +9,6 @@ import Primitives
 extension World {
     // MARK: Changes
 
-    /// A rebuild reports that the newest changes of the file system may be gone. Those that a survivor has applied must stay.
-    mutating func expectLossOfChanges(_ place: Int) {
-        guard let id = filesystems[place].id else { return }
-        let applied = hosts.filter { $0.isUp && !$0.isReplaced }.compactMap { host in host.ask { $0.version(of: id)?.rawValue } }
-        filesystems[place].survivingVersion = applied.max() ?? 0
-        histories.volumes[place]?.doubtVersions(after: applied.max() ?? 0)
-        guard filesystems[place].kind == .nfs else { return }
-        checkSoFar()
-        histories.suspend(place)
-        names.suspend(place)
-    }
-
     /// The files of a rebuilt network file system are checked again from what they hold now.
     mutating func resumeHistories() {
         for place in filesystems.indices where filesystems[place].kind == .nfs && filesystems[place].survivingVersion != nil {

@@ -50,4 +50,11 @@ extension World {
         guard filesystems[place].undeleteAt != nil, isDeleted else { return failure }
         return FileFailure(.unavailable, operation: failure.operation, object: failure.object, cause: failure.cause)
     }
+
+    /// A change that began after this time must not fail as read-only.
+    func refusalsEnd(of place: Int) -> Int64 {
+        guard let cutover, cutover.filesystem == place else { return .min }
+        // A rebuild can bring back an earlier mode. The verify phase still writes.
+        return filesystems[place].survivingVersion == nil ? cutover.refusesUntil : .max
+    }
 }

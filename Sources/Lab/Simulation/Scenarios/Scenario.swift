@@ -88,9 +88,9 @@ package struct Scenario: Sendable {
     /// How long clients work and faults happen.
     package var duration: Duration = .seconds(60)
     package var faults: [TimedFault] = []
-    /// Whether an operator drains machines and recovers from lost disks (`World+Operator`). Such a world may lose any disks but one.
+    /// Whether an operator drains machines and recovers from lost disks (`Simulator+Operator`). Such a world may lose any disks but one.
     package var hasOperator = false
-    /// The network file system whose cutover is rehearsed during the load (`World+Cutovers`). It needs feature level 23.
+    /// The network file system whose cutover is rehearsed during the load (`CutoverRehearsal`). It needs feature level 23.
     package var cutoverSource: Int?
     /// What stays broken after the faults; nil: nothing.
     package var minority: Minority?

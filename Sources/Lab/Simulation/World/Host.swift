@@ -72,7 +72,7 @@ final class Host {
     var cacheOrders: [WaitToken: CacheOrder] = [:]  // looked up only
     var transfers: [(token: WaitToken, peer: Int, failure: Event, group: GroupID?)] = []
     var refusedGroups: Set<GroupID> = []  // looked up only
-    var nextRequest: UInt64 = 1
+    private var nextRequest: UInt64 = 1
     /// Who waits for which reply.
     var requests: [RequestID: Int] = [:]  // looked up only
     var nextSync: UInt64 = 1
@@ -98,6 +98,11 @@ final class Host {
     /// For questions that are asked often. A method that changes nothing is called with a copy of the whole state where that lies in an
     /// object: 4 KB with hundreds of references. What may be changed is left where it is.
     func ask<Answer>(_ question: (inout NodeState) -> Answer) -> Answer { question(&state) }
+
+    func newRequest() -> RequestID {
+        defer { nextRequest += 1 }
+        return RequestID(nextRequest)
+    }
 
     func insert(_ content: Content) -> Payload {
         defer { nextBuffer += 1 }

@@ -85,6 +85,8 @@ struct Path {
         takenUntil += left * 1_000_000_000 / bytesPerSecond
         return max(start, takenUntil)
     }
+
+    mutating func heal() { (shift, loss, throttle) = (0, 0, nil) }
 }
 
 /// One TCP connection in one direction. What its window has room for leaves as soon as the link lets it; more waits for
@@ -251,5 +253,10 @@ struct Connection {
             }
         }
         return arrival
+    }
+
+    mutating func close() {
+        (state, stalled, stalledSince) = (.closed, [], nil)
+        epoch += 1
     }
 }

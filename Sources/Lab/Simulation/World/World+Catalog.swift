@@ -64,8 +64,7 @@ extension World {
 
     mutating func submit(_ action: CatalogAction, for place: Int? = nil, at node: Int, after delay: Int64 = 1_000) {
         let command = CatalogCommand(at: WallTime(nanoseconds: 0), by: "simulation", action: action)
-        let id = RequestID(hosts[node].nextRequest)
-        hosts[node].nextRequest += 1
+        let id = hosts[node].newRequest()
         catalogRequests.updateValue(place, forKey: CatalogRequest(node: node, request: id))
         let deadline = Instant(nanoseconds: hosts[node].clock.local(now) + delay + 10_000_000_000)
         complete(.changeCatalog(id, command, deadline: deadline), node, after: delay)
@@ -94,5 +93,18 @@ extension World {
             guard host.state.catalog.nodes.count >= hosts.count - options.late.count else { return false }
             return filesystems.allSatisfy { $0.id.map { host.state.catalog.filesystems[$0] != nil } ?? true }
         }
+    }
+
+    func place(of group: GroupID) -> Int? {
+        for host in hosts {
+            guard let id = host.ask({ $0.catalog.filesystem(of: group)?.id }) else { continue }
+            return filesystems.firstIndex { $0.id == id }
+        }
+        return nil
+    }
+
+    mutating func scheduleSnapshots(of place: Int) {
+        guard let id = filesystems[place].id, let host = bestInformedHost else { return }
+        submit(.scheduleSnapshots(id, SnapshotPlan(seconds: 2, keep: 2)), at: host.index)
     }
 }

@@ -125,7 +125,5 @@ extension World {
         return (hosts[node].touched[chunk] ?? hosts[node].startedAt) < hosts[node].clock.local(now) - idle.inNanoseconds
     }
 
-    private mutating func report(_ report: ChunkReport, _ node: Int) {
-        complete(.chunks(report), node, after: 50_000 * Int64(hosts[node].disk.slowness) + max(0, hosts[node].disk.stalledUntil - now))
-    }
+    private mutating func report(_ report: ChunkReport, _ node: Int) { complete(.chunks(report), node, after: readDelay(node)) }
 }

@@ -34,9 +34,8 @@ extension World {
             complete(.stageStored(token, stored), node, after: 10_000)
             return after(diskDelay(node, bytes: bytes), .stageStored(node: node, life: hosts[node].life, WaitToken(0), stored, chunks))
         }
-        after(
-            chunks.isEmpty ? 10_000 : diskDelay(node, bytes: bytes), .stageStored(node: node, life: hosts[node].life, token, stored, chunks)
-        )
+        let delay = chunks.isEmpty ? 10_000 : diskDelay(node, bytes: bytes)
+        after(delay, .stageStored(node: node, life: hosts[node].life, token, stored, chunks))
     }
 
     private static func refusal(_ cause: String) -> FileFailure {
@@ -139,8 +138,7 @@ extension World {
             case .missing: if !missing.contains(id) { missing.append(id) }
             }
         }
-        let diskDelay: Int64 = 50_000 * Int64(hosts[node].disk.slowness) + max(0, hosts[node].disk.stalledUntil - now)
-        let delay: Int64 = diskDelay + roundTrip
+        let delay: Int64 = readDelay(node) + roundTrip
         guard missing.isEmpty else { return complete(.bytesMissing(token, missing, reason: ""), node, after: delay) }
         var whole = Content(tag: Content.zeroTag, length: UInt64(length))
         if offset < UInt64(under.count) {
@@ -278,18 +276,14 @@ extension World {
         }
         var missing = missing
         var stored = chunks
-        if !hasSpace(for: stored.reduce(UInt64(0), { $0 + UInt64($1.length) }), on: to) {
+        let fits = hasSpace(for: stored.reduce(UInt64(0), { $0 + UInt64($1.length) }), on: to)
+        if !fits || hosts[to].disk.storage == nil && hosts[to].disk.isFull {
             missing += chunks.map(\.id)
             stored = []
-        } else if let storage = storage(to) {
-            if !chunks.isEmpty {
-                storage.begin(work(chunks))
-                // As in the live node readers do not wait for the disk; who counts on a copy asks the store.
-                if !isPush { tellArrived(chunks.filter { storage.read($0.id) == .sound }, token, to) }
-            }
-        } else if hosts[to].disk.isFull {
-            missing += chunks.map(\.id)
-            stored = []
+        } else if let storage = storage(to), !chunks.isEmpty {
+            storage.begin(work(chunks))
+            // As in the live node readers do not wait for the disk; who counts on a copy asks the store.
+            if !isPush { tellArrived(chunks.filter { storage.read($0.id) == .sound }, token, to) }
         }
         let delay = stored.isEmpty ? 10_000 : diskDelay(to, bytes: stored.reduce(0) { $0 + Int64($1.length) })
         after(delay, .chunksStored(from: from, to: to, life: hosts[to].life, stored, missing: missing, token, isPush: isPush))

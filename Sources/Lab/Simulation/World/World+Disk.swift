@@ -15,19 +15,7 @@ extension World {
         return start - now + latency + Int64(Int128(bytes) * 1_000_000_000 / Int128(options.disk.bytesPerSecond))
     }
 
-    /// The watchdog's tick. A probe is pending if the disk stalls, or if it is so slow that a sync outlasts the next second.
-    mutating func probeDisk(_ node: Int) {
-        measureDisk(node)
-        let isPending = hosts[node].disk.stalledUntil > now || hosts[node].disk.slowUntil > now + 1_000_000_000
-        guard mutant != .stallsIgnored, hosts[node].stallDetector.tick(isProbePending: isPending, hasLogAdvanced: false) else { return }
-        handle(.diskStalled(hosts[node].stallDetector.isStalled), on: node)
-    }
-
-    private mutating func measureDisk(_ node: Int) {
-        let before = hosts[node].syncMeter.time
-        hosts[node].syncMeter.addProbe(milliseconds: options.disk.syncMicroseconds.upperBound * hosts[node].disk.slowness / 1_000)
-        if hosts[node].syncMeter.time != before { handle(.diskMeasured(hosts[node].syncMeter.time), on: node) }
-    }
+    func readDelay(_ node: Int) -> Int64 { 50_000 * Int64(hosts[node].disk.slowness) + max(0, hosts[node].disk.stalledUntil - now) }
 
     // MARK: The log
 
@@ -96,18 +84,14 @@ extension World {
             stored.index += 1
             stored.term = next.term
         }
-        if hosts[node].disk.groups[group] == nil { hosts[node].disk.groups[group] = GroupLog() }
-        let cutsLog = mutant == .snapshotCutsLog
-        _ = hosts[node].disk.groups.update(group) { log in
-            if cutsLog { log.entries.removeAll { $0.index > stored.index } }
-            log.save(stored, machine)
-        }
+        save(stored, machine, of: group, on: node)
         complete(.snapshotSaved(group, metadata, ok: true), node, after: 0)
     }
 
     /// The newest one on the disk goes over the bulk lane.
     mutating func sendSnapshot(_ group: GroupID, _ metadata: SnapshotMetadata, _ from: Int, _ to: Int) {
-        let newest = hosts[from].disk.storage == nil ? hosts[from].disk.groups[group]?.snapshot : storedSnapshot(group, from)
+        let stored = storage(from)?.snapshot(of: group).map { (metadata: $0.0, machine: $0.1) }
+        let newest = hosts[from].disk.storage == nil ? hosts[from].disk.groups[group]?.snapshot : stored
         guard let saved = newest, saved.metadata.index >= metadata.index, hosts.indices.contains(to) else {
             return complete(.snapshotSent(group, to: NodeID(UInt64(to) + 1), ok: false), from, after: 1_000_000)
         }
@@ -137,24 +121,24 @@ extension World {
         _ from: Int, _ to: Int, _ life: UInt32, _ group: GroupID, _ metadata: SnapshotMetadata, _ machine: GroupMachine
     ) {
         guard hosts[to].isUp, hosts[to].life == life else { return }
-        if let storage = storage(to) {
-            let result = storage.finish(.snapshot(group, metadata, machine, isReceived: true))
-            if let machine = result.machine { complete(.snapshotReceived(group, metadata, machine), to, after: 0) }
-            let sent = Event.snapshotSent(group, to: hosts[to].id, ok: result.isDone)
-            transmit(to, from, bytes: 80, isBulk: false, .event(node: from, life: hosts[from].life, sent))
-            return
+        var (received, isDone): (GroupMachine?, Bool) = (machine, true)
+        if let result = storage(to)?.finish(.snapshot(group, metadata, machine, isReceived: true)) {
+            (received, isDone) = (result.machine, result.isDone)
+        } else {
+            save(metadata, machine, of: group, on: to)
         }
-        if hosts[to].disk.groups[group] == nil { hosts[to].disk.groups[group] = GroupLog() }
-        let cutsLog = mutant == .snapshotCutsLog
-        _ = hosts[to].disk.groups.update(group) { log in
-            // What lies behind the snapshot stays, as in the live node: where it is of another history Raft cuts it
-            // off when it takes the snapshot up, and a snapshot that comes late is not taken up at all.
-            if cutsLog { log.entries.removeAll { $0.index > metadata.index } }
+        if let received { complete(.snapshotReceived(group, metadata, received), to, after: 0) }
+        let sent = Event.snapshotSent(group, to: hosts[to].id, ok: isDone)
+        transmit(to, from, bytes: 80, isBulk: false, .event(node: from, life: hosts[from].life, sent))
+    }
+
+    /// Entries after the snapshot stay, as in the live node. Raft truncates them if they belong to another history.
+    private func save(_ metadata: SnapshotMetadata, _ machine: GroupMachine, of group: GroupID, on node: Int) {
+        if hosts[node].disk.groups[group] == nil { hosts[node].disk.groups[group] = GroupLog() }
+        _ = hosts[node].disk.groups.update(group) { log in
+            if mutant == .snapshotCutsLog { log.entries.removeAll { $0.index > metadata.index } }
             log.save(metadata, machine)
         }
-        complete(.snapshotReceived(group, metadata, machine), to, after: 0)
-        let sent = Event.snapshotSent(group, to: hosts[to].id, ok: true)
-        transmit(to, from, bytes: 80, isBulk: false, .event(node: from, life: hosts[from].life, sent))
     }
 }
 

@@ -6,7 +6,7 @@ import Placement
 import Primitives
 import Workloads
 
-// Machines and processes: made, started, crashed, started again.
+// Makes machines, and the state that their processes start with.
 extension World {
     mutating func makeHosts(_ seed: UInt64) {
         var places: [(region: RegionID, place: Int)] = []
@@ -35,7 +35,10 @@ extension World {
             host.disk.storage = makeStorage(index, seed)
             hosts.append(host)
         }
-        findPaths()
+        let firstZonePath = regionCount * regionCount
+        pathBetween = hosts.flatMap { a in
+            hosts.map { b in a.place == b.place && a.zone == b.zone ? firstZonePath + a.place : a.place * regionCount + b.place }
+        }
     }
 
     private static func introduction(_ index: Int, _ region: RegionID, store: UInt64) -> NodeIntroduction {
@@ -47,7 +50,7 @@ extension World {
             ], weight: 100, store: store)
     }
 
-    private mutating func makeState(
+    mutating func makeState(
         _ index: Int, _ region: RegionID, _ clock: Clock, _ program: Program, _ level: FeatureLevel, store: UInt64,
         restored: NodeState.Restored
     ) -> NodeState {
@@ -83,50 +86,4 @@ extension World {
             now: Instant(nanoseconds: clock.local(now)), civil: WallTime(nanoseconds: civil))
     }
 
-    mutating func start(_ node: Int) {
-        guard !hosts[node].isUp else { return }
-        hosts[node].isUp = true
-        hosts[node].life += 1
-        hosts[node].startedAt = hosts[node].clock.local(now)
-        var effects: [Effect] = []
-        hosts[node].state.start(now: Instant(nanoseconds: hosts[node].clock.local(now)), into: &effects)
-        interpret(&effects, of: node)
-        trace.line(now, "n\(node + 1) starts")
-        trace.fold(UInt64(node) ^ 0x5A)
-        startNFS(node)
-    }
-
-    /// The process ends, or (`isSudden`) the machine does. What was not synced is lost.
-    mutating func crash(_ node: Int, isSudden: Bool) {
-        guard hosts[node].isUp else { return }
-        trace.line(now, "n\(node + 1) crashes")
-        hosts[node].isUp = false
-        noteLost([node])
-        hosts[node].life += 1
-        hosts[node].pausedUntil = 0
-        failJoins(at: node)
-        hosts[node].disk.crash(&chance, losesPower: isSudden, mutant: mutant)
-        hosts[node].forget()
-        dropConnections(of: node, isSudden: isSudden)
-        clientsLost(node)
-        cellsLost(node)
-        nfsClientsLost(node)
-    }
-
-    mutating func restart(_ node: Int) {
-        guard !hosts[node].isUp, !hosts[node].isRetired else { return }
-        statistics.checks.count(.format)
-        guard var restored = restored(node) else { return }
-        restored.fenced = hosts[node].disk.fenced
-        for (group, raft, _) in restored.groups {
-            guard let problem = raft.problem else { continue }
-            violate(.format, "n\(node + 1) cannot start: \(group): \(problem)")
-            return
-        }
-        statistics.restarts += 1
-        let host = hosts[node]
-        host.ledger.noteRestart(from: restored)
-        host.state = makeState(node, host.region, host.clock, host.program, host.level, store: host.store, restored: restored)
-        start(node)
-    }
 }

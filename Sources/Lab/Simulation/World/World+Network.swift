@@ -2,20 +2,13 @@ import Consensus
 import Membership
 import NodeCore
 import Primitives
+import Workloads
 
 // Connections and datagrams between machines.
 extension World {
     func link(_ from: Int, _ to: Int) -> Int { from * hosts.count + to }
     /// As `Path.all` has them.
     func pathIndex(_ from: Int, _ to: Int) -> Int { pathBetween[link(from, to)] }
-
-    /// Machines stay where they are.
-    mutating func findPaths() {
-        pathBetween = hosts.flatMap { a in
-            hosts.map { b in a.place == b.place && a.zone == b.zone ? regionCount * regionCount + a.place : a.place * regionCount + b.place
-            }
-        }
-    }
 
     /// Bytes from one region to another, or within one, by their places in the map.
     func bytesSent(_ from: Int, _ to: Int) -> UInt64 {
@@ -76,15 +69,6 @@ extension World {
         return true
     }
 
-    mutating func deliver(_ message: Message, _ attachment: Content?, _ from: Int, _ to: Int, _ epoch: UInt32) {
-        guard hosts[to].isUp, connections[link(from, to)].epoch == epoch else { return }
-        guard !isAsleep(to) else {
-            return heap.push(.message(from: from, to: to, epoch: epoch, message, attachment: attachment), at: hosts[to].pausedUntil)
-        }
-        let payload = attachment.map { hosts[to].insert($0) }
-        handle(.message(from: hosts[from].id, message, attachment: payload), on: to)
-    }
-
     /// TCP tries again until an unanswered ping closes the connection, which takes the transport 3 to 6 s.
     mutating func retransmit(_ from: Int, _ to: Int, _ epoch: UInt32, _ attempt: Int) {
         let place = link(from, to)
@@ -143,10 +127,7 @@ extension World {
     mutating func lose(_ from: Int, _ to: Int) {
         let place = link(from, to)
         guard connections[place].state == .open else { return }
-        connections[place].state = .closed
-        connections[place].epoch += 1
-        connections[place].stalled = []
-        connections[place].stalledSince = nil
+        connections[place].close()
         for node in [from, to] where hosts[node].isUp { failTransfers(of: node, with: node == from ? to : from) }
         guard hosts[from].isUp else { return }
         complete(.peerLost(hosts[to].id), from, after: 0)
@@ -160,11 +141,8 @@ extension World {
     mutating func dropConnections(of node: Int, isSudden: Bool) {
         for other in hosts.indices where other != node {
             let mine = link(node, other)
-            connections[mine].epoch += 1
-            connections[mine].state = .closed
+            connections[mine].close()
             connections[mine].isWanted = false
-            connections[mine].stalled = []
-            connections[mine].stalledSince = nil
             let theirs = link(other, node)
             guard connections[theirs].state == .open else { continue }
             // A process that ends resets its connections; a machine that ends lets pings go unanswered.
@@ -209,28 +187,14 @@ extension World {
         after(travel, .syncRequest(from: node, life: hosts[node].life, id, to: to, payload))
     }
 
-    mutating func syncArrives(_ from: Int, _ life: UInt32, _ id: SyncID, _ to: Int, _ payload: SyncPayload) {
-        guard hosts[to].isUp, isOpenPath(from, to) else {
-            return after(5_000_000_000, .event(node: from, life: life, .syncFailed(id)))
-        }
-        guard !isAsleep(to) else {
-            return heap.push(.syncRequest(from: from, life: life, id, to: to, payload), at: hosts[to].pausedUntil)
-        }
-        let token = SyncToken(hosts[to].nextSync)
-        hosts[to].nextSync += 1
-        hosts[to].syncs[token] = (from, life, id)
-        handle(.syncRequest(token, payload), on: to)
-    }
-
     mutating func answerSync(_ token: SyncToken, _ payload: SyncPayload, _ node: Int) {
         guard let (asker, life, id) = hosts[node].syncs.removeValue(forKey: token) else { return }
         guard isOpenPath(asker, node) else { return after(5_000_000_000, .event(node: asker, life: life, .syncFailed(id))) }
         after(paths[pathIndex(node, asker)].travel(weather, &chance), .event(node: asker, life: life, .syncReply(id, payload)))
     }
-}
 
-// Asking to be let in, or whether one still belongs.
-extension World {
+    // MARK: Requests to join, or to confirm membership
+
     mutating func beginJoin(_ endpoint: Endpoint, _ request: JoinRequest, _ node: Int) {
         let to = Int(endpoint.port) - 1
         guard hosts.indices.contains(to), isOpenPath(node, to), hosts[to].isUp else {
@@ -240,19 +204,6 @@ extension World {
         let path = pathIndex(node, to)
         let travel = paths[path].roundTrip * 2 + paths[path].travel(weather, &chance)
         after(travel, .joinRequest(from: node, life: hosts[node].life, to: to, request))
-    }
-
-    mutating func joinArrives(_ from: Int, _ life: UInt32, _ to: Int, _ request: JoinRequest) {
-        guard hosts[to].isUp, isOpenPath(from, to) else { return after(5_000_000_000, .event(node: from, life: life, .joinReply(nil))) }
-        guard !isAsleep(to) else {
-            // Who stands still for good never answers: the asker's patience ends.
-            guard !hosts[to].isLeftOut else { return after(5_000_000_000, .event(node: from, life: life, .joinReply(nil))) }
-            return heap.push(.joinRequest(from: from, life: life, to: to, request), at: hosts[to].pausedUntil)
-        }
-        let token = SyncToken(hosts[to].nextSync)
-        hosts[to].nextSync += 1
-        hosts[to].joins[token] = (from, life)
-        handle(.joinRequest(token, from: hosts[from].id, request), on: to)
     }
 
     /// Whoever asked this machine hears that nobody answers, as a connection that breaks says.
@@ -267,5 +218,21 @@ extension World {
         guard let (asker, life) = hosts[node].joins.removeValue(forKey: token) else { return }
         guard isOpenPath(asker, node) else { return after(5_000_000_000, .event(node: asker, life: life, .joinReply(nil))) }
         after(paths[pathIndex(node, asker)].travel(weather, &chance), .event(node: asker, life: life, .joinReply(reply)))
+    }
+
+    mutating func setCuts(_ from: [Int], _ to: [Int], by step: Int) {
+        for a in from {
+            for b in to where a != b {
+                let place = link(a, b)
+                if step > 0 { cuts[place] += 1 } else if cuts[place] > 0 { cuts[place] -= 1 }
+            }
+        }
+    }
+
+    mutating func change(_ a: RegionID, _ b: RegionID, _ body: (inout Path) -> Void) {
+        let regions = options.map.regions
+        guard let first = regions.firstIndex(where: { $0.id == a }), let second = regions.firstIndex(where: { $0.id == b }) else { return }
+        body(&paths[first * regionCount + second])
+        body(&paths[first != second ? second * regionCount + first : regionCount * regionCount + first])
     }
 }

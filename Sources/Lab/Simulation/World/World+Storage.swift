@@ -8,7 +8,7 @@ extension World {
     /// The machine's storage with its clock set; nil where the world has a stand-in.
     func storage(_ node: Int) -> (any WorldStorage)? {
         guard let storage = hosts[node].disk.storage else { return nil }
-        storage.now = Instant(nanoseconds: hosts[node].clock.local(now))
+        storage.now = localTime(node)
         return storage
     }
 
@@ -41,31 +41,21 @@ extension World {
         for token in outcome.durable { complete(.logDurable(token: token), node, after: 0) }
         if let failure = outcome.failure {
             if !outcome.wasToFail { violate(.format, "the log of n\(node + 1) ends: \(failure)") }
-            return logFailed(node, failure)
+            // A node whose log fails ends, and its supervisor starts it again.
+            trace.line(now, "n\(node + 1) cannot write its log: \(failure)")
+            complete(.logFailed(token: 0, reason: failure), node, after: 0)
+            return after(1_000_000, .ends(node: node, life: hosts[node].life))
         }
         guard !outcome.isFull else { return after(250_000_000, .logRetry(node: node, life: hosts[node].life)) }
         hosts[node].disk.syncing = 0
         beginSync(node, storage)
     }
 
-    /// A node whose log fails ends, and is started again by whoever looks after it.
-    private mutating func logFailed(_ node: Int, _ failure: String) {
-        trace.line(now, "n\(node + 1) cannot write its log: \(failure)")
-        complete(.logFailed(token: 0, reason: failure), node, after: 0)
-        after(1_000_000, .ends(node: node, life: hosts[node].life))
-    }
-
-    /// A node whose chunk index fails ends too, as the live node does.
+    /// A node whose chunk index fails ends, as the live node does.
     mutating func endIfChunkStoreFailed(_ node: Int) {
         guard let failure = hosts[node].disk.storage?.chunkStoreFailure else { return }
         trace.line(now, "n\(node + 1) stops: \(failure)")
         after(1_000_000, .ends(node: node, life: hosts[node].life))
-    }
-
-    mutating func ends(_ node: Int, _ life: UInt32) {
-        guard hosts[node].isUp, hosts[node].life == life else { return }
-        crash(node, isSudden: false)
-        startAgain(node)
     }
 
     /// Unless something else starts or stops the machine before.
@@ -87,12 +77,6 @@ extension World {
             if error.mayPass { startAgain(node) } else { violate(.format, "n\(node + 1) cannot start: \(error)") }
             return nil
         }
-    }
-
-    // MARK: Snapshots
-
-    func storedSnapshot(_ group: GroupID, _ node: Int) -> (metadata: SnapshotMetadata, machine: GroupMachine)? {
-        storage(node)?.snapshot(of: group).map { (metadata: $0.0, machine: $0.1) }
     }
 
     // MARK: Chunks

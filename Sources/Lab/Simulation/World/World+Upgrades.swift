@@ -28,20 +28,6 @@ struct Program: Hashable {
 
 // Programs that are replaced while the cluster runs (docs/reference/scenarios.md, `upgrade`).
 extension World {
-    /// The process ends in order and the other program starts on the same disk.
-    mutating func upgrade(_ node: Int, _ program: Program) {
-        crash(node, isSudden: false)
-        hosts[node].program = program
-        restart(node)
-    }
-
-    /// Installs a program with the newest feature level. A machine that is down stays down.
-    mutating func raiseLevel(_ node: Int) {
-        guard hosts[node].level != .newest else { return }
-        hosts[node].level = .newest
-        if hosts[node].isUp { upgrade(node, hosts[node].program) }
-    }
-
     /// Whether a connection may be made; a refusal stands in the trace once each time, in the words of the live node.
     mutating func speaks(_ from: Int, _ to: Int) -> Bool {
         let (mine, other) = (hosts[from].program, hosts[to].program)
@@ -77,13 +63,4 @@ extension World {
         return false
     }
 
-    /// A program that crashes on an entry does, and its supervisor starts it again.
-    mutating func dies(of event: Event, _ node: Int) -> Bool {
-        guard hosts[node].program.isPoisoned, case .message(_, .raft(let batch), _) = event else { return false }
-        let hasEntry = batch.items.contains { if case .append(let append) = $0.message { !append.entries.isEmpty } else { false } }
-        guard hasEntry else { return false }
-        crash(node, isSudden: false)
-        after(300_000_000, .fault(.restart(node)))
-        return true
-    }
 }

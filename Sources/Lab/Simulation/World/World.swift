@@ -6,10 +6,8 @@ import NodeCore
 import Primitives
 import Workloads
 
-/// Many nodes under virtual time: machines with clocks and disks, the network between them, clients,
-/// and what goes wrong. It runs the very `NodeState` of the live node; what the live interpreter does
-/// with sockets and files is modelled here (`World+Effects`, `World+Network`, `World+Disk`,
-/// `World+Data`). A run is a function of scenario and seed: `trace.hash` proves it.
+/// Machines with clocks and disks, the network between them, and the records of a run, under virtual time. It models what the live
+/// interpreter does with sockets and files. It only schedules events; `Simulator` delivers them to nodes and clients.
 struct World {
     /// What the heap holds. Large ones are kept elsewhere (`indirect`, `Boxed`): each is moved some ten times.
     enum Action {
@@ -83,8 +81,6 @@ struct World {
     var cuts: [UInt16] = []
     /// What is in a chunk, wherever it lies; looked up only.
     var contents: [ChunkID: Content] = [:]
-    var elections = ElectionHistory()
-    var agreement = EntryAgreement()
     /// Copies that a fault of this world took from a disk on which they lay durably (`World+Durability`). Looked up only.
     var takenCopies: [ChunkID: [TakenCopy]] = [:]
     /// Chunks whose last intact copy was swept or drained, because a fault took the others after they were verified. Looked up only.
@@ -96,33 +92,18 @@ struct World {
     var residency: Residency?
     /// Nil in a world without an operator.
     var operations: Operations?
-    /// Nil in a world without cutovers.
-    var rehearsal: CutoverRehearsal?
+    /// The file system whose cutover is rehearsed, and until when it may refuse changes.
+    var cutover: (filesystem: Int, refusesUntil: Int64)?
     /// Changes of the catalog in flight, and the file system that each creates, if any; looked up only.
     var catalogRequests: [CatalogRequest: Int?] = [:]
 
     var filesystems: [FilesystemInWorld] = []
-    var clients: [Client] = []
-    var mounts: [SimulatedMount] = []
-    /// Clients that carry out workloads, and what their calls cost beside the model (`World+Cells`).
-    var cells: [WorkloadCell] = []
-    var costs = WorkloadCosts.none
-    /// Nil where no node has an NFS server.
-    var makeNFS: NFSServerMaker?
-    /// Clients of these, and how many connections they have had.
-    var nfsClients: [NFSClient] = []
-    var nfsConnections: UInt64 = 0
-    /// What clients were told that are not of this world (`NFSCluster`).
-    var nfsTold: [NFSEffect] = []
-    /// Of a single call: the reply and its data.
-    var lastAnswer: (Reply, Content)?
     /// Bytes put on each path.
     var linkBytes: [UInt64] = []
     /// What is left of a chunk's bytes on the wire after compression, in percent.
     var wirePercent: Int64 = 100
     var histories = Histories()
     var names = NamesGroups()
-    var checkBatch = CheckBatch()
     var contentLook = ContentLook()
     var failovers = FailoverWatch()
     var measures: [Measure] = []
@@ -131,17 +112,11 @@ struct World {
     var unrestUntil: Int64 = 0
     var violations: [Violation] = []
     var trace: Trace
-    var effectHash: EffectHash?
-    /// Looks at events of nodes as they happen; nil in all runs but one that is stepped through.
-    var replay: Replay?
     var statistics = WorldStatistics()
     /// Nil where nobody asked for it.
     var timeline: RunTimeline?
     /// The jobs of the clients with `onlyWrites`. Nil unless an expected gap `isOfWrites`.
     var writeTimeline: RunTimeline?
-    private var timerSerial: UInt64 = 0
-    private var effects: [Effect] = []
-
     /// Civil time at the world's beginning: 2026-01-01T00:00:00Z.
     static let civilOrigin: Int64 = 1_767_225_600_000_000_000
 
@@ -152,7 +127,6 @@ struct World {
         self.options = options
         self.mutant = mutant
         makeStorage = storage
-        effectHash = options.isThorough ? EffectHash() : nil
         chance = SeededGenerator(seed: SeededGenerator.mix(seed &+ 0x41_74_6F_6C_6C))
         weather = options.weather
         trace = Trace(seed: seed, sink: sink)
@@ -165,147 +139,28 @@ struct World {
     /// Bytes of a chunk as they are sent.
     func onWire(_ length: UInt32) -> Int64 { max(1, Int64(length) * wirePercent / 100) }
 
-    // MARK: Running
-
-    /// The next event, if it is due by `end`; false where none is.
-    mutating func step(until end: Int64) -> Bool {
-        guard let (at, action) = heap.pop(until: end) else { return false }
-        now = max(now, at)
-        statistics.events += 1
-        perform(action)
-        return true
-    }
-
-    /// Runs until `end` of virtual time, or until `isDone`, which is asked every `every` nanoseconds.
-    @discardableResult
-    mutating func run(until end: Int64, every: Int64 = 100_000_000, _ isDone: (inout World) -> Bool = { _ in false }) -> Bool {
-        var ask = now
-        while true {
-            if now >= ask {
-                if isDone(&self) { return true }
-                ask = now + every
-            }
-            guard step(until: end) else { break }
-        }
-        now = max(now, end)
-        return isDone(&self)
-    }
-
     mutating func after(_ delay: Int64, _ action: consuming Action) { heap.push(action, at: now + delay) }
 
-    private mutating func perform(_ action: consuming Action) {
-        switch action {
-        case .event(let node, let life, let event):
-            guard hosts[node].isUp, hosts[node].life == life else { return }
-            guard !isAsleep(node) else { return heap.push(.event(node: node, life: life, event), at: hosts[node].pausedUntil) }
-            handle(event, on: node)
-        case .timer(let node, let serial, let key): timerFired(node, serial, key)
-        case .gossip(let from, let to, let packet):
-            guard hosts[to].isUp else { return }
-            guard !isAsleep(to) else { return heap.push(.gossip(from: from, to: to, packet), at: hosts[to].pausedUntil) }
-            if reads(packet, to) { handle(.gossip(from: Self.gossip(from), packet), on: to) }
-        case .message(let from, let to, let epoch, let message, let attachment): deliver(message, attachment, from, to, epoch)
-        case .syncRequest(let from, let life, let id, let to, let payload): syncArrives(from, life, id, to, payload)
-        case .joinRequest(let from, let life, let to, let request): joinArrives(from, life, to, request)
-        case .dial(let from, let to): dial(from, to)
-        case .opened(let from, let to): opened(from, to)
-        case .retransmit(let from, let to, let epoch, let attempt): retransmit(from, to, epoch, attempt)
-        case .lost(let from, let to, let epoch): if connections[from * hosts.count + to].epoch == epoch { lose(from, to) }
-        case .logSynced(let node, let life): logSynced(node, life)
-        case .logRetry(let node, let life): if hosts[node].isUp, hosts[node].life == life { retryLog(node) }
-        case .ends(let node, let life): ends(node, life)
-        case .hasLeft(let node, let life): if isFrozen { ends(node, life) } else { apply(.crash(node, isSudden: false)) }
-        case .startsAgain(let node, let life): if !hosts[node].isUp, hosts[node].life == life { restart(node) }
-        case .snapshotSaved(let node, let life, let group, let metadata, let machine): snapshotSaved(node, life, group, metadata, machine)
-        case .snapshotArrived(let from, let to, let epoch, let group, let metadata, let machine):
-            snapshotArrived(from, to, epoch, group, metadata, machine)
-        case .snapshotStored(let from, let to, let life, let group, let metadata, let machine):
-            snapshotStored(from, to, life, group, metadata, machine)
-        case .chunksAsked(let from, let to, let epoch, let chunks, let token): chunksAsked(from, to, epoch, chunks, token)
-        case .chunksArrived(let from, let to, let epoch, let chunks, let missing, let token, let isPush):
-            chunksArrived(from, to, epoch, chunks, missing, token, isPush)
-        case .chunksOffered(let from, let to, let epoch, let chunks, let token): chunksOffered(from, to, epoch, chunks, token)
-        case .chunksWanted(let from, let to, let life, let chunks, let token): chunksWanted(from, to, life, chunks, token)
-        case .chunksStored(let from, let to, let life, let chunks, let missing, let token, let isPush):
-            chunksStored(from, to, life, chunks, missing, token, isPush)
-        case .vouched(let from, let to, let epoch, let chunks, let group): vouched(from, to, epoch, chunks, group)
-        case .transferEnded(let node, let life, let token, let event): transferEnded(node, life, token, event)
-        case .stageStored(let node, let life, let token, let content, let chunks): stageStored(node, life, token, content, chunks)
-        case .client(let index, let turn): wake(index, turn)
-        case .overdue(let index, let turn): overdue(index, turn)
-        case .cell(let index, let turn): cellGoesOn(index, turn)
-        case .cellOverdue(let index, let turn): cellOverdue(index, turn)
-        case .holdersAnswered(let index, let node, let request, let reply): cellAnswered(index, reply, nil, request, node)
-        case .mount(let index, let turn): runMount(index, turn: turn)
-        case .nfs(let step): perform(step)
-        case .fault(let fault): apply(fault)
-        case .operate: operate()
-        case .rehearsal(let turn): runRehearsal(turn: turn)
-        }
+    /// A completion of a node's own effect.
+    mutating func complete(_ event: Event, _ node: Int, after delay: Int64) {
+        after(delay, .event(node: node, life: hosts[node].life, event))
     }
 
+    /// Sends a client's request to a node. `caller` identifies the client in `Host.requests`; `limit` is in nanoseconds.
+    mutating func sendRequest(
+        to node: Int, from caller: Int, limit: Int64, after delay: Int64 = 1_000, _ make: (RequestID, Instant) -> Event
+    ) -> RequestID {
+        let request = hosts[node].newRequest()
+        hosts[node].requests[request] = caller
+        statistics.operations += 1
+        complete(make(request, Instant(nanoseconds: hosts[node].clock.local(now) + limit)), node, after: delay)
+        return request
+    }
+
+    func localTime(_ node: Int) -> Instant { Instant(nanoseconds: hosts[node].clock.local(now)) }
     func isAsleep(_ node: Int) -> Bool { hosts[node].pausedUntil > now }
-
-    /// Gives an event to a node's core and does what it asks for.
-    mutating func handle(_ event: Event, on node: Int) {
-        if dies(of: event, node) { return }
-        statistics.nodeEvents += 1
-        if case .snapshotReceived = event { hosts[node].snapshotReceivedAt = now }
-        if case .computed = event { witnessVolumes(on: node) }
-        noteDurable(by: event, on: node)
-        let local = Instant(nanoseconds: hosts[node].clock.local(now))
-        trace.note(event, node: node, at: now)
-        var effects = self.effects
-        self.effects = []
-        let watched = replay?.begins(node: node, at: now) == true ? hosts[node].state.view.parts : nil
-        hosts[node].state.handle(event, now: local, into: &effects)
-        let isHousekeeping = if case .timer(.housekeeping, _) = event { true } else { false }
-        if isHousekeeping || options.isThorough { hosts[node].state.checkInvariants() }
-        if let watched { look(event, node, effects, before: watched) }
-        trace.note(effects: effects.count)
-        interpret(&effects, of: node)
-        if isHousekeeping { endIfChunkStoreFailed(node) }
-    }
-
-    private func look(_ event: Event, _ node: Int, _ effects: [Effect], before: [(String, String)]) {
-        replay?.ended(
-            node: node, at: now, event.summary, effects.map { "\($0)".shortened }, before: before, after: hosts[node].state.view.parts
-        ) { number in
-            guard hosts.indices.contains(number - 1) else { return ["there is no node \(number): there are \(hosts.count)"] }
-            let host = hosts[number - 1]
-            return ["node \(number) in \(host.region), \(host.isUp ? "up" : "down")"] + host.state.view.parts.map { "\($0.0): \($0.1)" }
-        }
-    }
-
-    mutating func interpret(_ effects: inout [Effect], of node: Int) {
-        checkAppliedEntries(on: node)
-        effectHash?.add(effects, of: node)
-        effects.drain { interpret($0, of: node) }
-        self.effects = effects
-    }
-
-    // MARK: Timers
-
-    mutating func startTimer(_ key: TimerKey, _ generation: UInt64, _ at: Instant, _ node: Int) {
-        timerSerial += 1
-        hosts[node].timers.start(key, TimerTable.Armed(serial: timerSerial, generation: generation))
-        heap.push(.timer(node: node, serial: timerSerial, key), at: max(now, hosts[node].clock.time(of: at.nanoseconds)))
-    }
-
-    private mutating func timerFired(_ node: Int, _ serial: UInt64, _ key: TimerKey) {
-        guard hosts[node].isUp else { return }
-        guard !isAsleep(node) else {
-            guard hosts[node].timers.runs(key, serial: serial) else { return }
-            return heap.push(.timer(node: node, serial: serial, key), at: hosts[node].pausedUntil)
-        }
-        guard let generation = hosts[node].timers.take(key, serial: serial) else { return }
-        if case .housekeeping = key {
-            tellCivil(node)
-            probeDisk(node)
-            reportSpaceIfDue(on: node)
-        }
-        handle(.timer(key, generation: generation), on: node)
-    }
+    /// A paused process gets the event when it resumes.
+    mutating func postpone(_ action: consuming Action, for node: Int) { heap.push(action, at: hosts[node].pausedUntil) }
 
     /// Once a second, as the live node does.
     mutating func tellCivil(_ node: Int) {
@@ -319,6 +174,14 @@ struct World {
         let violation = Violation(kind: kind, at: now, text: text)
         violations.append(violation)
         trace.line(now, "VIOLATION \(violation.text)")
+    }
+
+    static func index(of node: NodeID) -> Int { Int(node.rawValue) - 1 }
+    static func gossip(_ node: Int) -> Endpoint { Endpoint(host: "gossip", port: UInt16(node + 1)) }
+    static func peer(_ node: Int) -> Endpoint { Endpoint(host: "peer", port: UInt16(node + 1)) }
+
+    mutating func tell(_ event: NFSEvent, to node: Int, after delay: Int64) {
+        after(delay, .nfs(.server(node: node, life: hosts[node].life, event)))
     }
 }
 

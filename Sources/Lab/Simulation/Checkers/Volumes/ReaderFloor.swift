@@ -29,23 +29,25 @@ struct ReaderFloor {
     }
 }
 
-extension World {
-    mutating func checkReaderFloors() {
+extension HistoryChecker {
+    func checkReaderFloors(_ world: inout World) {
         // A rebuild may take versions back.
-        for place in filesystems.indices where filesystems[place].kind == .volume && filesystems[place].survivingVersion == nil {
-            guard let id = filesystems[place].id else { continue }
-            let newest = newestHost(of: id).flatMap { node in hosts[node].ask { $0.members(of: id) } }
-            for host in hosts where host.isUp && !host.isReplaced {
+        for place in world.filesystems.indices
+        where world.filesystems[place].kind == .volume && world.filesystems[place].survivingVersion == nil {
+            guard let id = world.filesystems[place].id else { continue }
+            let newest = world.newestHost(of: id).flatMap { node in world.hosts[node].ask { $0.members(of: id) } }
+            for host in world.hosts where host.isUp && !host.isReplaced {
                 if let newest, !newest.nodes.contains(host.id), host.ask({ $0.version(of: id) }) == nil {
                     host.readerFloors[place, default: ReaderFloor()].raise(to: newest.version.rawValue)
                 }
                 guard let offered = host.ask({ $0.versionWithoutLeader(of: id) })?.rawValue else { continue }
-                statistics.checks.count(.volume)
+                world.statistics.checks.count(.volume)
                 if let floor = host.readerFloors[place]?.version, offered < floor {
-                    violate(.volume, "\(filesystems[place].name): n\(host.index + 1) offers readers v\(offered), older than v\(floor)")
+                    world.violate(
+                        .volume, "\(world.filesystems[place].name): n\(host.index + 1) offers readers v\(offered), older than v\(floor)")
                     host.readerFloors[place] = nil
                 }
-                host.readerFloors[place, default: ReaderFloor()].note(offered: offered, by: host, at: now)
+                host.readerFloors[place, default: ReaderFloor()].note(offered: offered, by: host, at: world.now)
             }
         }
     }

@@ -13,7 +13,7 @@ import Primitives
 /// - what a commit undid without having seen it is listed in its receipt, and nothing that nobody else has touched; the version that
 ///   is told has what others had written
 /// - reads and lists of a session show its version
-/// - `reload latest` sees all that was acknowledged before it began (`World.sessionMoved`)
+/// - `reload latest` sees all that was acknowledged before it began (`ClientPool.sessionMoved`)
 /// - a restore changes one file, to what the older version has
 /// - who was told that nothing changed had changed nothing
 ///

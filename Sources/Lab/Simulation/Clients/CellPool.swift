@@ -43,8 +43,12 @@ struct WorkloadCell {
     }
 }
 
-// Steps of workloads as requests to nodes, and replies as results.
-extension World {
+/// The clients that run workloads: turns their steps into requests to nodes, and replies into results.
+struct CellPool {
+    var cells: [WorkloadCell] = []
+    /// What calls cost beside the model.
+    var costs = WorkloadCosts.none
+
     /// Far above the live client's two minutes: a plan is to say how long a commit of much content takes over
     /// a long way, not that it is too long.
     private static var operationLimit: Int64 { 3_000_000_000_000 }
@@ -53,9 +57,9 @@ extension World {
     private static var answerSlack: Int64 { 500_000_000 }
 
     /// Gives the next step of a cell to its node.
-    mutating func beginStep(_ index: Int) {
-        let step = cells[index].cursor.next(now: Instant(nanoseconds: now))
-        cells[index].began = now
+    mutating func beginStep(_ index: Int, _ world: inout World) {
+        let step = cells[index].cursor.next(now: Instant(nanoseconds: world.now))
+        cells[index].began = world.now
         cells[index].turn += 1
         cells[index].operation = nil
         cells[index].expected = nil
@@ -65,90 +69,85 @@ extension World {
         case .openSession(let own):
             let options: SessionOptions = cells[index].mount?.sessionOptions(replacing: own) ?? own
             let filesystem = cells[index].filesystem
-            issueStep(index) { request, _ in .openSession(request, filesystem, options) }
+            issueStep(index, &world) { request, _ in .openSession(request, filesystem, options) }
         case .closeSession:
-            if let session = cells[index].session { complete(.closeSession(session), cells[index].node, after: 1_000) }
+            if let session = cells[index].session { world.complete(.closeSession(session), cells[index].node, after: 1_000) }
             cells[index].session = nil
             cells[index].result = .sessionClosed
-            after(1_000, .cell(index, turn: cells[index].turn))
+            world.after(1_000, .cell(index, turn: cells[index].turn))
         case .pause(let span):
             cells[index].result = .paused
-            after(max(1_000, span.inNanoseconds), .cell(index, turn: cells[index].turn))
+            world.after(max(1_000, span.inNanoseconds), .cell(index, turn: cells[index].turn))
         case .perform(let operation, let payload):
             cells[index].operation = operation
             guard let session = cells[index].session else {
-                return failStep(index, FileFailure(.stale, operation: "call", object: "session", cause: "the node has started anew"))
+                return failStep(
+                    index, FileFailure(.stale, operation: "call", object: "session", cause: "the node has started anew"), &world)
             }
             var written: Workloads.Payload?
             if case .read = operation { cells[index].expected = payload } else { written = payload }
             cells[index].payloadBytes = UInt64(written?.length ?? 0)
             if cells[index].mount?.models(operation) == true {
                 let programTime = cells[index].cursor.programTime
-                cells[index].mount?.begin(operation, payload: written, now: Instant(nanoseconds: now), programTime: programTime)
-                return runMount(index)
+                cells[index].mount?.begin(operation, payload: written, now: Instant(nanoseconds: world.now), programTime: programTime)
+                return advanceMount(index, &world)
             }
-            let buffer = written.map { hosts[cells[index].node].insert(content(of: $0, stamp: cells[index].stamp)) }
-            issueStep(index) { request, deadline in .operation(request, session, operation, payload: buffer, deadline: deadline) }
+            let buffer = written.map { world.hosts[cells[index].node].insert(content(of: $0, stamp: cells[index].stamp)) }
+            issueStep(index, &world) { request, deadline in .operation(request, session, operation, payload: buffer, deadline: deadline) }
         }
     }
 
-    private mutating func issueStep(_ index: Int, _ make: (RequestID, Instant) -> Event) {
+    private mutating func issueStep(_ index: Int, _ world: inout World, _ make: (RequestID, Instant) -> Event) {
         let node = cells[index].node
-        guard hosts[node].isUp else { return failStep(index, Self.refused(hosts[node].region)) }
-        let request = RequestID(hosts[node].nextRequest)
-        hosts[node].nextRequest += 1
-        hosts[node].requests[request] = -1 - index
-        cells[index].request = request
-        statistics.operations += 1
+        guard world.hosts[node].isUp else { return failStep(index, Self.refused(world.hosts[node].region), &world) }
         let limit = cells[index].cursor.callLimit?.inNanoseconds ?? Self.operationLimit
-        let deadline = Instant(nanoseconds: hosts[node].clock.local(now) + limit)
-        complete(make(request, deadline), node, after: 1_000)
+        cells[index].request = world.sendRequest(to: node, from: -1 - index, limit: limit, make)
         guard cells[index].cursor.callLimit != nil else { return }
-        after(limit + Self.answerSlack, .cellOverdue(index, turn: cells[index].turn))
+        world.after(limit + Self.answerSlack, .cellOverdue(index, turn: cells[index].turn))
     }
 
     /// Sends the requests of a cell's mount until it has to wait, or the step is done.
-    private mutating func runMount(_ index: Int) {
-        let time = Instant(nanoseconds: now)
+    private mutating func advanceMount(_ index: Int, _ world: inout World) {
+        let time = Instant(nanoseconds: world.now)
         while let session = cells[index].session, let next = cells[index].mount?.next(now: time) {
             switch next {
             case .wait: return
-            case .pause(let span): after(span.inNanoseconds, .cell(index, turn: cells[index].turn))
+            case .pause(let span): world.after(span.inNanoseconds, .cell(index, turn: cells[index].turn))
             case .send(let own):
                 if let layouts = own.layouts {
-                    sendToHolders(own, layouts, index)
+                    sendToHolders(own, layouts, index, &world)
                     continue
                 }
                 // A volume's readahead may continue while the client waits for a request of its own.
                 let awaited: RequestID? = cells[index].request.take()
-                let buffer = own.payload.map { hosts[cells[index].node].insert(content(of: $0, stamp: cells[index].stamp)) }
-                issueStep(index) { request, deadline in .operation(request, session, own.operation, payload: buffer, deadline: deadline) }
+                let buffer = own.payload.map { world.hosts[cells[index].node].insert(content(of: $0, stamp: cells[index].stamp)) }
+                issueStep(index, &world) { request, deadline in
+                    .operation(request, session, own.operation, payload: buffer, deadline: deadline)
+                }
                 if let request = cells[index].request.take() { cells[index].mountRequests[request] = own }
                 cells[index].request = awaited
             case .done(let result):
                 var delay: Int64 = 1_000
                 if case .done(let outcome) = result { delay += localCost(index, outcome) }
                 cells[index].result = result
-                after(delay, .cell(index, turn: cells[index].turn))
+                world.after(delay, .cell(index, turn: cells[index].turn))
             }
         }
     }
 
-    private mutating func sendToHolders(_ own: MountModel.Request, _ layouts: ContentLayouts, _ index: Int) {
+    private mutating func sendToHolders(_ own: MountModel.Request, _ layouts: ContentLayouts, _ index: Int, _ world: inout World) {
         guard case .read(_, let offset, let length) = own.operation else { preconditionFailure("holders serve only reads") }
         let node: Int = cells[index].node
-        var links: HolderConnections = cells[index].holderConnections
-        let (bytes, delay) = readFromHolders(offset..<offset + UInt64(length), of: layouts, at: node, over: &links)
-        cells[index].holderConnections = links
+        let (bytes, delay) = world.readFromHolders(
+            offset..<offset + UInt64(length), of: layouts, at: node, over: &cells[index].holderConnections)
         var reply = Reply.failed(MountModel.holderFailure)
         if let bytes {
             let value = FileValue.data(length: UInt32(bytes.length), endOfFile: bytes.length < UInt64(length))
             reply = .outcome(FileOutcome(value: value, cost: OperationCost()), data: nil)
         }
-        let request = RequestID(hosts[node].nextRequest)
-        hosts[node].nextRequest += 1
+        let request = world.hosts[node].newRequest()
         cells[index].mountRequests[request] = own
-        after(delay, .holdersAnswered(cell: index, node: node, request, reply))
+        world.after(delay, .holdersAnswered(cell: index, node: node, request, reply))
     }
 
     /// In nanoseconds.
@@ -163,33 +162,33 @@ extension World {
         FileFailure(.unavailable, operation: "call", object: region.name, cause: "the node there does not answer")
     }
 
-    private mutating func failStep(_ index: Int, _ failure: FileFailure) {
+    private mutating func failStep(_ index: Int, _ failure: FileFailure, _ world: inout World) {
         cells[index].request = nil
         cells[index].result = .failed(failure)
-        after(1_000, .cell(index, turn: cells[index].turn))
+        world.after(1_000, .cell(index, turn: cells[index].turn))
     }
 
     /// The node did not answer in time.
-    mutating func cellOverdue(_ index: Int, _ turn: UInt64) {
+    mutating func cellOverdue(_ index: Int, _ turn: UInt64, _ world: inout World) {
         guard cells.indices.contains(index), cells[index].turn == turn, cells[index].request != nil else { return }
-        failStep(index, FileFailure(.timedOut, operation: "call", object: cells[index].cursor.title, cause: "no answer in time"))
+        failStep(index, FileFailure(.timedOut, operation: "call", object: cells[index].cursor.title, cause: "no answer in time"), &world)
     }
 
     /// The process is gone with all its sessions and connections.
-    mutating func cellsLost(_ node: Int) {
+    mutating func cellsLost(_ node: Int, _ world: inout World) {
         for index in cells.indices where cells[index].node == node && !cells[index].isDone {
             cells[index].session = nil
-            if cells[index].request != nil { failStep(index, Self.refused(hosts[node].region)) }
+            if cells[index].request != nil { failStep(index, Self.refused(world.hosts[node].region), &world) }
         }
     }
 
     /// A node has answered: the client has it when the local cost of the call is paid.
-    mutating func cellAnswered(_ index: Int, _ reply: Reply, _ data: Content?, _ request: RequestID, _ node: Int) {
+    mutating func cellAnswered(_ index: Int, _ reply: Reply, _ data: Content?, _ request: RequestID, _ node: Int, _ world: inout World) {
         if cells.indices.contains(index), cells[index].node == node, let own = cells[index].mountRequests.removeValue(forKey: request) {
-            let time = Instant(nanoseconds: now)
+            let time = Instant(nanoseconds: world.now)
             if case .outcome(let outcome, _) = reply { cells[index].mount?.receive(.success(outcome), to: own, now: time) }
             if case .failed(let failure) = reply { cells[index].mount?.receive(.failure(failure), to: own, now: time) }
-            return runMount(index)
+            return advanceMount(index, &world)
         }
         // Whoever has given up waiting hears nothing.
         guard cells.indices.contains(index), cells[index].node == node, cells[index].request == request else { return }
@@ -214,9 +213,9 @@ extension World {
             cells[index].mount?.observe(operation, outcome.value)
             let expected = cells[index].expected.map { content(of: $0, stamp: cells[index].stamp) }
             cells[index].result = checked(operation, outcome, data, expected)
-        case .catalog: violate(.answers, "an operation was answered with a change of the catalog")
+        case .catalog: world.violate(.answers, "an operation was answered with a change of the catalog")
         }
-        after(delay, .cell(index, turn: cells[index].turn))
+        world.after(delay, .cell(index, turn: cells[index].turn))
     }
 
     private func mayOpenLater(_ failure: FileFailure) -> Bool {
@@ -226,27 +225,26 @@ extension World {
     /// A read must bring the bytes that it says it brings, and some.
     private func checked(_ operation: FileOperation, _ outcome: FileOutcome, _ data: Content?, _ expected: Content?) -> StepResult {
         guard case .read(_, let offset, let length) = operation else { return .done(outcome) }
-        if case .data(let count, _) = outcome.value, count > 0, count <= length, UInt64(count) == data?.length ?? 0 {
-            guard let expected, data?.isSame(as: expected) != true else { return .done(outcome) }
-            return .failed(
-                FileFailure(.corrupt, operation: "read", object: "\(length) bytes at \(offset)", cause: "they are not what was written"))
+        func corrupt(_ cause: String) -> StepResult {
+            .failed(FileFailure(.corrupt, operation: "read", object: "\(length) bytes at \(offset)", cause: cause))
         }
-        return .failed(
-            FileFailure(
-                .corrupt, operation: "read", object: "\(length) bytes at \(offset)",
-                cause: "\(data?.length ?? 0) bytes came with \(outcome.value)"))
+        guard case .data(let count, _) = outcome.value, count > 0, count <= length, UInt64(count) == data?.length ?? 0 else {
+            return corrupt("\(data?.length ?? 0) bytes came with \(outcome.value)")
+        }
+        guard let expected, data?.isSame(as: expected) != true else { return .done(outcome) }
+        return corrupt("they are not what was written")
     }
 
     /// The client has its answer and goes on.
-    mutating func cellGoesOn(_ index: Int, _ turn: UInt64) {
+    mutating func cellGoesOn(_ index: Int, _ turn: UInt64, _ world: inout World) {
         guard cells.indices.contains(index), cells[index].turn == turn, !cells[index].isDone else { return }
-        if cells[index].mount?.isBusy == true { return runMount(index) }
-        guard let result = cells[index].result else { return beginStep(index) }
+        if cells[index].mount?.isBusy == true { return advanceMount(index, &world) }
+        guard let result = cells[index].result else { return beginStep(index, &world) }
         cells[index].result = nil
-        let took: Duration = cells[index].operation == nil ? .zero : .nanoseconds(now - cells[index].began)
-        cells[index].cursor.complete(result, took: took, now: Instant(nanoseconds: now))
+        let took: Duration = cells[index].operation == nil ? .zero : .nanoseconds(world.now - cells[index].began)
+        cells[index].cursor.complete(result, took: took, now: Instant(nanoseconds: world.now))
         cells[index].samples += cells[index].cursor.takeSamples()
-        beginStep(index)
+        beginStep(index, &world)
     }
 
     // MARK: Content

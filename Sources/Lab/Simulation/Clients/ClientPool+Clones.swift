@@ -25,100 +25,101 @@ struct CloneJob {
 
 // Clients that clone their file system while others change it: the clone is what its source was at one moment between the call and the
 // answer, and stays that.
-extension World {
+extension ClientPool {
     /// The clone is of the kind and the home of one of the scenario's file systems: what that one survives it does, too.
-    mutating func makeClone(_ index: Int) -> Job {
+    mutating func makeClone(_ index: Int, _ world: inout World) -> Job {
         clients[index].clonesBegun += 1
         let source = clients[index].plan.filesystem
-        let models = filesystems.filter { $0.origin == nil }
+        let models = world.filesystems.filter { $0.origin == nil }
         let model = models[clients[index].chance.below(models.count)]
         var version: UInt64?
         if let seen = clients[index].volume.version, seen > 0, clients[index].chance.below(2) == 0 {
             version = seen - UInt64(clients[index].chance.below(Int(min(seen, 4))))
         }
-        filesystems.append(
-            FilesystemInWorld(name: "clone-\(filesystems.count)", kind: model.kind, home: model.home, origin: source))
+        world.filesystems.append(
+            FilesystemInWorld(name: "clone-\(world.filesystems.count)", kind: model.kind, home: model.home, origin: source))
         var job = Job(.clone)
-        job.clone = CloneJob(place: filesystems.count - 1, version: version)
+        job.clone = CloneJob(place: world.filesystems.count - 1, version: version)
         return job
     }
 
     /// What comes before the call that brings the content, and after it. True when that call is next.
-    mutating func isCloneDue(_ index: Int) -> Bool {
+    mutating func isCloneDue(_ index: Int, _ world: inout World) -> Bool {
         guard let step = clients[index].job?.step, var task = clients[index].job?.clone else { return true }
         guard step == 0 else {
-            compareClone(index, task)
+            compareClone(index, task, &world)
             return false
         }
-        if let id = filesystems[task.place].id {
+        if let id = world.filesystems[task.place].id {
             task.target = id
-            task.mustVerify = mustVerify(task.place)
-            task.newest = histories.volumes[clients[index].plan.filesystem]?.newestAcknowledged(before: now)?.version ?? 0
+            task.mustVerify = mustVerify(task.place, world)
+            task.newest = world.histories.volumes[clients[index].plan.filesystem]?.newestAcknowledged(before: world.now)?.version ?? 0
             clients[index].job?.clone = task
             clients[index].job?.step = 1
-            clients[index].job?.began = now
+            clients[index].job?.began = world.now
             return true
         }
-        if now >= task.nextAsk {
-            create(task.place, at: clients[index].node)
+        if world.now >= task.nextAsk {
+            world.create(task.place, at: clients[index].node)
             // The question has ten seconds; it is lost with its node.
-            task.nextAsk = now + 11_000_000_000
+            task.nextAsk = world.now + 11_000_000_000
             clients[index].job?.clone = task
         }
-        schedule(index, after: 250_000_000)
+        schedule(index, after: 250_000_000, &world)
         return false
     }
 
     /// Whether the source has a replica on a machine that keeps no chunks for the clone. Deleting the source would free its copies.
-    private func mustVerify(_ place: Int) -> Bool {
-        guard options.firstLevel >= .verifiedCopies, filesystems[place].kind == .nfs, let clone = plan(of: place),
-            let source = filesystems[place].origin.flatMap({ plan(of: $0) })
+    private func mustVerify(_ place: Int, _ world: World) -> Bool {
+        guard world.options.firstLevel >= .verifiedCopies, world.filesystems[place].kind == .nfs, let clone = world.plan(of: place),
+            let source = world.filesystems[place].origin.flatMap({ world.plan(of: $0) })
         else { return false }
         return source.voters.contains { !clone.contains($0.node) }
     }
 
-    mutating func cloneAnswered(_ index: Int) {
-        clients[index].job?.clone?.ended = now
+    mutating func cloneAnswered(_ index: Int, _ world: inout World) {
+        clients[index].job?.clone?.ended = world.now
         clients[index].job?.step = 2
-        schedule(index, after: 1_000)
+        schedule(index, after: 1_000, &world)
     }
 
-    private mutating func compareClone(_ index: Int, _ task: CloneJob) {
+    private mutating func compareClone(_ index: Int, _ task: CloneJob, _ world: inout World) {
         // Whoever has answered may be down by now: then it is seen as soon as others have it.
-        guard let job = clients[index].job, let copy = newestReplica(of: task.place), copy.namespace.version > VersionID(0) else {
-            return schedule(index, after: 200_000_000)
+        guard let job = clients[index].job, let copy = world.newestReplica(of: task.place), copy.namespace.version > VersionID(0) else {
+            return schedule(index, after: 200_000_000, &world)
         }
         let source = clients[index].plan.filesystem
-        let files = values(in: copy.namespace.tree)
-        statistics.clones += 1
+        let files = world.values(in: copy.namespace.tree)
+        world.statistics.clones += 1
         let written = files.keys.sorted().compactMap { files[$0] }.filter { !WrittenValue.isEdit($0) }
-        checkDurable(written, task.place, verifiedAfter: task.mustVerify && mustVerify(task.place) ? job.began : .min, "the content")
-        switch filesystems[source].kind {
+        world.checkDurable(
+            written, task.place, verifiedAfter: task.mustVerify && mustVerify(task.place, world) ? job.began : .min, "the content")
+        switch world.filesystems[source].kind {
         case .nfs:
-            recordReads(of: files, in: source, began: job.began, ended: task.ended)
-            tellNames(of: source, in: copy.namespace.tree, index, job.began, task.ended)
+            world.recordReads(of: files, in: source, began: job.began, ended: task.ended)
+            world.tellNames(of: source, in: copy.namespace.tree, index, job.began, task.ended)
         case .volume:
-            statistics.checks.count(.volume)
-            histories.follow(volume: source, name: filesystems[source].name)
-            histories.volumes[source]?.clones.append(
+            world.statistics.checks.count(.volume)
+            world.histories.follow(volume: source, name: world.filesystems[source].name)
+            world.histories.volumes[source]?.clones.append(
                 CloneRecord(client: index, version: task.version, oldest: task.newest, files: files))
         }
-        beginClone(index, task.place, files, job.began, task.ended)
-        ended(index, job, .success)
+        beginClone(index, task.place, files, job.began, task.ended, &world)
+        ended(index, job, .success, &world)
     }
 
     /// From here on it is a file system like any other; nobody changes it before all is verified.
-    private mutating func beginClone(_ index: Int, _ place: Int, _ files: [Int: UInt64], _ began: Int64, _ ended: Int64) {
-        filesystems[place].isWhole = true
-        switch filesystems[place].kind {
+    private func beginClone(_ index: Int, _ place: Int, _ files: [Int: UInt64], _ began: Int64, _ ended: Int64, _ world: inout World) {
+        world.filesystems[place].isWhole = true
+        switch world.filesystems[place].kind {
         case .nfs:
             for file in files.keys.sorted() {
-                histories.register(place, file, RegisterOperation(kind: .write, value: files[file], began: began, ended: ended))
+                world.histories.register(place, file, RegisterOperation(kind: .write, value: files[file], began: began, ended: ended))
             }
         case .volume:
-            histories.follow(volume: place, name: filesystems[place].name)
+            world.histories.follow(volume: place, name: world.filesystems[place].name)
             for file in files.keys.sorted() {
-                histories.volumes[place]?.reads.append(ReadRecord(client: index, version: 1, file: file, tag: files[file]))
+                world.histories.volumes[place]?.reads.append(ReadRecord(client: index, version: 1, file: file, tag: files[file]))
             }
         }
     }

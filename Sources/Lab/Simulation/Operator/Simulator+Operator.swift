@@ -24,53 +24,55 @@ struct Operations {
 
 // An operator who follows the manual while clients work and faults happen: drains machines, runs `node recover` after disks are lost, and
 // moves a volume out of regions that are gone. Every step is derived from the cluster's state, as a repeated command would do it.
-extension World {
+extension Simulator {
     mutating func operate() {
-        after(250_000_000, .operate)
+        world.after(250_000_000, .operate)
         // The operator's steps make plans that last only seconds, and no acknowledgement may fall within those.
-        for place in filesystems.indices { notePlan(of: place) }
-        let trash = undeleteFilesystems()
+        for place in world.filesystems.indices { world.notePlan(of: place) }
+        let trash = world.undeleteFilesystems()
         let (recovery, drain) = (recoverLostMachines() ?? leaveEmptyRegions(), continueDrains())
         let waitsFor = recovery ?? drain ?? trash ?? replicaCatchingUp()
-        if waitsFor != operations?.waitsFor { trace.line(now, "the operator waits for \(waitsFor ?? "nothing")") }
-        operations?.waitsFor = waitsFor
+        if waitsFor != world.operations?.waitsFor { world.trace.line(world.now, "the operator waits for \(waitsFor ?? "nothing")") }
+        world.operations?.waitsFor = waitsFor
     }
 
     /// At most one batch of requests a second.
     mutating func request(_ actions: [CatalogAction], at host: Host) {
         guard mayRequest() else { return }
-        for action in actions { submit(action, at: host.index) }
+        for action in actions { world.submit(action, at: host.index) }
     }
 
     private mutating func mayRequest() -> Bool {
-        guard let next = operations?.nextRequest, next <= now else { return false }
-        operations?.nextRequest = now + 1_000_000_000
+        guard let next = world.operations?.nextRequest, next <= world.now else { return false }
+        world.operations?.nextRequest = world.now + 1_000_000_000
         return true
     }
 
     /// Shuts a machine down for good.
     mutating func retire(_ node: Int) {
         crash(node, isSudden: false)
-        hosts[node].isRetired = true
+        world.hosts[node].isRetired = true
     }
 
     private mutating func continueDrains() -> String? {
-        guard let node = operations?.draining.first else { return nil }
-        let (id, region, began) = (hosts[node].id, hosts[node].region, operations?.drainsBegan ?? now)
-        operations?.drainsBegan = began
-        guard let host = bestInformedHost, let state = host.state.catalog.nodes[id]?.state else { return "a node that knows n\(node + 1)" }
+        guard let node = world.operations?.draining.first else { return nil }
+        let (id, region, began) = (world.hosts[node].id, world.hosts[node].region, world.operations?.drainsBegan ?? world.now)
+        world.operations?.drainsBegan = began
+        guard let host = world.bestInformedHost, let state = host.state.catalog.nodes[id]?.state else {
+            return "a node that knows n\(node + 1)"
+        }
         // Its replacement may be needed for the machine that was lost.
-        let isCancelled = isFrozen && hosts.contains { $0.region == region && $0.isReplaced }
+        let isCancelled = world.isFrozen && world.hosts.contains { $0.region == region && $0.isReplaced }
         switch state {
         case .removed:
-            operations?.draining.removeFirst()
-            guard !hosts[node].isReplaced else { break }
-            checkDrained(node)
+            world.operations?.draining.removeFirst()
+            guard !world.hosts[node].isReplaced else { break }
+            world.checkDrained(node)
             retire(node)
-            emptyDisk(node)
-            operations?.recovered += 1
-            statistics.coverage.features.insert(.drains)
-        case .active where isCancelled: operations?.draining.removeFirst()
+            world.emptyDisk(node)
+            world.operations?.recovered += 1
+            world.statistics.coverage.features.insert(.drains)
+        case .active where isCancelled: world.operations?.draining.removeFirst()
         case .active: request([.drainNode(id)], at: host)
         case .draining where isCancelled: request([.resumeNode(id)], at: host)
         case .draining: if host.state.catalog.isDrained(id) { request([.removeNode(id, force: false)], at: host) }
@@ -80,8 +82,8 @@ extension World {
 
     /// A replica that has just restarted would otherwise seem to agree with itself.
     private func replicaCatchingUp() -> String? {
-        guard isFrozen else { return nil }
-        for host in hosts where !host.isReplaced {
+        guard world.isFrozen else { return nil }
+        for host in world.hosts where !host.isReplaced {
             guard host.isUp, host.ask({ $0.knowsCatalog }) else { return "n\(host.index + 1) to know the catalog" }
             let behind = host.ask { $0.recoveryReport }.replicas.first { $0.position?.tail.isEmpty != true }
             if let behind { return "the replica of \(behind.group) on n\(host.index + 1)" }
@@ -91,15 +93,15 @@ extension World {
 
     /// A volume whose replicated regions are all gone is stored by its caches, or where it was before.
     private mutating func leaveEmptyRegions() -> String? {
-        guard let place = residency?.place, !filesystems[place].isGone, let scope = residentRecord?.policy.scope,
-            let catalog = bestInformedHost?.state.catalog
+        guard let place = world.residency?.place, !world.filesystems[place].isGone, let scope = world.residentRecord?.policy.scope,
+            let catalog = world.bestInformedHost?.state.catalog
         else { return nil }
         func exists(_ region: RegionID) -> Bool { catalog.nodes.values.contains { $0.region == region && $0.state == .active } }
-        guard !(scope.stored + scope.onDemand).allSatisfy(exists), operations?.losesDisks == true else { return nil }
+        guard !(scope.stored + scope.onDemand).allSatisfy(exists), world.operations?.losesDisks == true else { return nil }
         let (stored, onDemand) = (scope.stored.filter(exists), scope.onDemand.filter(exists))
         let others = onDemand.isEmpty ? scope.former.filter(exists) : onDemand
         if !stored.isEmpty || !others.isEmpty, mayRequest() {
-            setRegions(stored.isEmpty ? RegionScope(stored: others) : RegionScope(stored: stored, onDemand: onDemand))
+            world.setRegions(stored.isEmpty ? RegionScope(stored: others) : RegionScope(stored: stored, onDemand: onDemand))
         }
         return "the volume to leave the regions that are gone"
     }

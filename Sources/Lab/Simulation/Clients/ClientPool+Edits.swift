@@ -49,8 +49,8 @@ extension Job {
 }
 
 // Jobs of volumes that change files in place, rename them, and go back.
-extension World {
-    mutating func makeEdit(_ file: Int, _ index: Int) -> Job? {
+extension ClientPool {
+    mutating func makeEdit(_ file: Int, _ index: Int, _ world: inout World) -> Job? {
         let plan = clients[index].plan
         guard clients[index].chance.below(100) < plan.editPercent else { return nil }
         let volume = clients[index].volume
@@ -72,13 +72,13 @@ extension World {
         var job = Job(.edit(appends: draw < 8))
         job.file = file
         job.length = UInt64(8 + clients[index].chance.below(400))
-        job.tag = histories.newValue(length: job.length)
+        job.tag = world.histories.newValue(length: job.length)
         job.offset = UInt64(clients[index].chance.below(100))
         return job
     }
 
     /// The file was read: now it is known where the edit goes. What is too long is read only.
-    mutating func beginEdit(_ job: inout Job, _ index: Int) {
+    func beginEdit(_ job: inout Job) {
         guard job.keepsFile, job.step == 3, let content = job.read else { return }
         guard content.length <= Job.editMax else {
             let read = job
@@ -90,35 +90,34 @@ extension World {
         job.offset = appends ? content.length : content.length * job.offset / 100
     }
 
-    mutating func recordEdit(_ index: Int, _ job: Job, _ end: JobEnd) {
+    mutating func recordEdit(_ index: Int, _ job: Job, _ end: JobEnd, _ world: inout World) {
         let place = clients[index].plan.filesystem
-        statistics.checks.count(.volume)
-        guard end == .success else { return sawFile(index, job.file, nil, place) }
-        guard let content = job.read, let tag = histories.value(of: content) else {
-            return violate(.content, "a read of \(job.path) gave what nobody wrote: \(job.read?.description ?? "nothing")")
-        }
-        sawFile(index, job.file, tag, place)
+        world.statistics.checks.count(.volume)
+        guard end == .success else { return sawFile(index, job.file, nil, place, &world) }
+        guard let tag = valueRead(by: job, &world), let content = job.read else { return }
+        sawFile(index, job.file, tag, place, &world)
         switch job.kind {
         case .move(let other): clients[index].volume.stage(.move(job.file, to: other), value: tag)
         default:
-            let written = content.overlaid(histories.content(job.tag), at: job.offset)
-            clients[index].volume.stage(.edit(job.file, histories.newEdit(written)))
+            let written = content.overlaid(world.histories.content(job.tag), at: job.offset)
+            clients[index].volume.stage(.edit(job.file, world.histories.newEdit(written)))
         }
     }
 
     // MARK: Versions
 
-    mutating func rolledBack(_ index: Int, _ receipt: CommitReceipt, to target: UInt64) {
+    mutating func rolledBack(_ index: Int, to target: UInt64, as version: VersionID, isEmpty: Bool, file: Int? = nil, _ world: inout World)
+    {
         // It reads what is the newest by now.
         clients[index].volume = VolumeView()
         drawGoal(index)
-        statistics.checks.count(.volume)
-        histories.volumes[clients[index].plan.filesystem]?.rollbacks.append(
-            RollbackRecord(client: index, version: receipt.version.rawValue, target: target, isEmpty: receipt.changes == 0))
+        world.statistics.checks.count(.volume)
+        world.histories.volumes[clients[index].plan.filesystem]?.rollbacks.append(
+            RollbackRecord(client: index, version: version.rawValue, target: target, isEmpty: isEmpty, file: file))
     }
 
-    mutating func told(_ changes: [PathChange], _ from: UInt64, _ to: UInt64, _ index: Int) {
-        statistics.checks.count(.volume)
+    mutating func told(_ changes: [PathChange], _ from: UInt64, _ to: UInt64, _ index: Int, _ world: inout World) {
+        world.statistics.checks.count(.volume)
         var (added, removed, changed): ([Int], [Int], [Int]) = ([], [], [])
         func file(_ path: FilePath?) -> Int? {
             guard let path, path.components.count == 2, let name = path.name else { return nil }
@@ -133,7 +132,7 @@ extension World {
             case .modified, .renamed: changed.append(file)
             }
         }
-        histories.volumes[clients[index].plan.filesystem]?.diffs.append(
+        world.histories.volumes[clients[index].plan.filesystem]?.diffs.append(
             DiffRecord(client: index, from: from, to: to, added: added, removed: removed, changed: changed))
     }
 }

@@ -5,15 +5,15 @@ import NodeCore
 import Primitives
 
 // `atoll node recover`, in the steps of `MajorityRecovery`.
-extension World {
+extension Simulator {
     /// Takes the next step. Returns what it waits for, or nil if no machine is lost or the recovery is complete.
     mutating func recoverLostMachines() -> String? {
-        let lost = hosts.filter(\.isReplaced)
-        guard let operations, lost.count > operations.recovered else { return nil }
-        guard isFrozen || operations.lastLoss < now else { return "the last loss" }
+        let lost = world.hosts.filter(\.isReplaced)
+        guard let operations = world.operations, lost.count > operations.recovered else { return nil }
+        guard world.isFrozen || operations.lastLoss < world.now else { return "the last loss" }
         for host in lost where !host.isRetired { retire(host.index) }
-        let survivors = hosts.filter { !$0.isReplaced && $0.life > 0 }
-        guard survivors.allSatisfy({ $0.isUp && !isAsleep($0.index) }) else { return "all survivors to answer" }
+        let survivors = world.hosts.filter { !$0.isReplaced && $0.life > 0 }
+        guard survivors.allSatisfy({ $0.isUp && !world.isAsleep($0.index) }) else { return "all survivors to answer" }
         let ids = lost.map(\.id)
         for host in survivors where host.disk.fenced != ids && !host.disk.isFull {
             host.disk.fenced = ids
@@ -23,7 +23,7 @@ extension World {
 
         let plan = RecoveryPlan(survivors.map { host in host.ask { $0.recoveryReport } })
         if let item = plan.items.first(where: { $0.group == .catalog }) { return rebuild([item]) }
-        guard let best = bestInformedHost else { return "a node" }
+        guard let best = world.bestInformedHost else { return "a node" }
         let members = survivors.filter { $0.state.catalog.nodes[$0.id] != nil }
         let remaining = ids.filter { id in members.contains { ($0.state.catalog.nodes[id]?.state ?? .removed) != .removed } }
         guard remaining.isEmpty else {
@@ -35,7 +35,9 @@ extension World {
 
         // "No replica survives. Delete it, and restore it from a backup."
         let gone = best.state.catalog.filesystems.values.filter { $0.isStored && !plan.surviving.contains($0.group) }
-        for place in filesystems.indices where gone.contains(where: { $0.id == filesystems[place].id }) { filesystems[place].isGone = true }
+        for place in world.filesystems.indices where gone.contains(where: { $0.id == world.filesystems[place].id }) {
+            world.filesystems[place].isGone = true
+        }
         guard gone.isEmpty else {
             request(gone.map { .deleteFilesystem(.id($0.id), allowMissing: true) }, at: best)
             return "the deletion of what is lost"
@@ -49,19 +51,19 @@ extension World {
                 return "\(outage.subject), which is \(outage.condition)"
             }
         }
-        self.operations?.recovered = lost.count
+        world.operations?.recovered = lost.count
         return nil
     }
 
     private mutating func rebuild(_ items: [RecoveryPlan.Item]) -> String {
         for item in items {
-            trace.line(now, "the operator rebuilds \(item.group) from \(item.order.source)")
-            statistics.coverage.features.insert(.recovery)
-            operations?.rebuilt.append(item.group)
-            if let place = place(of: item.group) { expectLossOfChanges(place) }
-            let order = mutant == .rebuildFromOldest && item.group != .catalog ? orderForOldest(item) : item.order
-            expectRebuild(of: item.group)
-            handle(.recovery(.rebuild(item.group, order)), on: Self.index(of: order.source))
+            world.trace.line(world.now, "the operator rebuilds \(item.group) from \(item.order.source)")
+            world.statistics.coverage.features.insert(.recovery)
+            world.operations?.rebuilt.append(item.group)
+            if let place = world.place(of: item.group) { expectLossOfChanges(place) }
+            let order = world.mutant == .rebuildFromOldest && item.group != .catalog ? orderForOldest(item) : item.order
+            raftChecker.expectRebuild(of: item.group, &world)
+            handle(.recovery(.rebuild(item.group, order)), on: World.index(of: order.source))
         }
         return "the rebuild"
     }
@@ -69,22 +71,26 @@ extension World {
     /// Machines with newer logs are shut down, because Raft would refuse to take back what they have committed.
     private mutating func orderForOldest(_ item: RecoveryPlan.Item) -> GroupRebuild {
         let logs = (item.order.learners + [item.order.source]).compactMap { node in
-            let replicas = hosts[Self.index(of: node)].state.recoveryReport.replicas
+            let replicas = world.hosts[World.index(of: node)].state.recoveryReport.replicas
             return replicas.first { $0.group == item.group }?.position.map { (node: node, last: $0.last) }
         }
         guard let oldest = logs.filter({ $0.last.index > 0 }).min(by: { $0.last < $1.last }) else { return item.order }
         for log in logs where log.last > oldest.last {
-            retire(Self.index(of: log.node))
-            replaceDisk(Self.index(of: log.node))
+            retire(World.index(of: log.node))
+            world.replaceDisk(World.index(of: log.node))
         }
         return GroupRebuild(source: oldest.node, last: oldest.last, term: item.order.term, learners: [])
     }
 
-    func place(of group: GroupID) -> Int? {
-        for host in hosts {
-            guard let id = host.ask({ $0.catalog.filesystem(of: group)?.id }) else { continue }
-            return filesystems.firstIndex { $0.id == id }
-        }
-        return nil
+    /// A rebuild reports that the newest changes of the file system may be gone. Those that a survivor has applied must stay.
+    private mutating func expectLossOfChanges(_ place: Int) {
+        guard let id = world.filesystems[place].id else { return }
+        let applied = world.hosts.filter { $0.isUp && !$0.isReplaced }.compactMap { host in host.ask { $0.version(of: id)?.rawValue } }
+        world.filesystems[place].survivingVersion = applied.max() ?? 0
+        world.histories.volumes[place]?.doubtVersions(after: applied.max() ?? 0)
+        guard world.filesystems[place].kind == .nfs else { return }
+        historyChecker.checkSoFar(clientPool, nfsClients, &world)
+        world.histories.suspend(place)
+        world.names.suspend(place)
     }
 }
