@@ -34,6 +34,14 @@ import Testing
         }
     }
 
+    @Test(arguments: (ImportTests.table.keys + ["atoll"]).sorted())
+    func typesStaySmall(target: String) throws {
+        let limit = target == "NodeCore" ? 1_800 : 2_500
+        let types = NodePartsTests.types(in: try ImportTests.sources(target).flatMap(ImportTests.lines))
+        #expect(!types.isEmpty)
+        for (type, lines) in types { #expect(lines.count <= limit, "\(type) has \(lines.count) lines; split off a type") }
+    }
+
     @Test func foldersStaySmall() {
         let files = (ImportTests.table.keys + ["atoll"]).flatMap(ImportTests.sources)
         for (folder, files) in Dictionary(grouping: files, by: { $0.deletingLastPathComponent().path }) {

@@ -18,12 +18,11 @@ import Testing
     ]
     /// They have no state of their own, and work on that of `VolumeSessions`.
     private static let volumeWorkers = ["VolumeCommitter", "SessionResumer"]
-    private static let lineLimit = 1_800
 
     /// The lines of each top-level type and its extensions. Relies on the formatter's indentation.
-    private static func types(in lines: [String]) -> [String: [String]] {
+    static func types(in lines: [String]) -> [String: [String]] {
         var types: [String: [String]] = [:]
-        for (start, line) in lines.enumerated() where line.hasSuffix("{") {
+        for (start, line) in lines.enumerated() where !line.hasPrefix(" ") && line.hasSuffix("{") {
             guard let type = line.prefixMatch(of: /(?:[@\w]+ )*(?:struct|class|actor|enum|extension) (\w+)/)?.1 else { continue }
             types[String(type), default: []] += lines[start...].prefix { $0 != "}" } + ["}"]
         }
@@ -83,11 +82,6 @@ import Testing
 
     init() throws { node = Self.types(in: try ImportTests.sources("NodeCore").flatMap(ImportTests.lines)) }
 
-    @Test func typesStaySmall() {
-        #expect(node["NodeState", default: []].count > 500)
-        for (type, lines) in node { #expect(lines.count <= Self.lineLimit, "\(type) has \(lines.count) lines; split off a type") }
-    }
-
     @Test func partsKeepToThemselves() { #expect(Self.violations(node) == []) }
 
     @Test func servicesChangeOnlyThroughNamedOperations() {
@@ -111,6 +105,7 @@ import Testing
 
     @Test func everyPartIsListedAndChecksItsInvariants() {
         let state = node["NodeState", default: []]
+        #expect(state.count > 500)
         #expect(Set(Self.storedProperties(state)) == Set(Self.parts.map(\.name) + ["node"]))
         for part in Self.parts { #expect(state.contains { $0.contains("\(part.name).checkInvariants(") }) }
     }
