@@ -14,6 +14,8 @@ add_machine() {
     mkdir "$MACHINES/$1/home"
     echo "$2 $1" >>/etc/hosts
     ip netns add "$1"
+    # As the package does. Otherwise `atoll doctor` warns, unless the host uses BBR.
+    echo 0 | ip netns exec "$1" tee /proc/sys/net/ipv4/tcp_slow_start_after_idle >/dev/null
     ip link add name "$1" type veth peer name eth0 netns "$1"
     ip link set dev "$1" up
     ip route add "$2" dev "$1"
