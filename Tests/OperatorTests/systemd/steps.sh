@@ -227,6 +227,11 @@ cluster_stays_unreachable() {
     expect stored nfs share at-stop
     refute logged -1 'mnt-*' 'Failed with result|Failed unmounting'
     refute journalctl --quiet --boot -1 --grep 'ordering cycle'
+    # A slow umount could otherwise hide a missing order.
+    local events
+    events=$(journalctl --quiet --boot -1 --output cat _PID=1 | grep -E '^(Stopped session-.* trainer|Unmounting mnt-at)')
+    expect grep -q '^Stopped' <<<"$events"
+    expect grep -q '^Unmounting' <<<"${events##*$'\n'}"
 
     echo "Shutting down while the mounts retry"
 }

@@ -118,7 +118,7 @@ struct Attributes: Sendable {
         var changes = changes
         if let known = inodes[number]?.attributes, known.type == .file {
             if let mode = changes.mode {
-                // The kernel clears set-user-ID by sending a mode, in which it leaves this bit. For chmod(2) it has applied the rule itself.
+                // The kernel clears set-user-ID by sending a mode that keeps this bit. For chmod(2) it has applied the rule itself.
                 if known.mode & ~mode & 0o4000 != 0, mode & 0o2000 != 0, !isExempt(known.group) { changes.mode = mode & ~0o2000 }
             } else if changes.size != nil || changes.modified == nil && changes.accessed == nil {
                 try await dropSetGroupID(number, unless: isExempt)
