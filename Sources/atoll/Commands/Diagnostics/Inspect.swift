@@ -6,7 +6,7 @@ import Diagnostics
 struct Inspect: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "inspect",
-        abstract: "Show the records in a log segment, pack or snapshot.",
+        abstract: "Show the records in a log segment, pack or Raft snapshot.",
         discussion: "Read-only; safe to use on the files of a running node.")
     @Argument(help: "A .wal, .pack or .snap file.") var file: String
     @OptionGroup var output: OutputOptions

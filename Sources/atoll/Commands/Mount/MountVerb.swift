@@ -14,8 +14,9 @@ struct MountVerb: AsyncParsableCommand {
             The mount runs in the background until `atoll unmount`. In /etc/fstab, use the type fuse.atoll, and these options without \
             their dashes.
 
-            A volume mount shows a snapshot taken at mount time, plus its own writes. Writes are staged, then committed every few \
-            seconds, on `sync MOUNTPOINT` and on unmount. No commit changes what the mount sees: run `atoll volume reload`, or pass \
+            A volume mount shows the version that was newest when it started, plus its own writes. Writes are staged, then \
+            committed every few seconds, on `sync MOUNTPOINT` and on unmount. No commit changes what the mount sees: \
+            run `atoll volume reload`, or pass \
             --reload-every, to see other clients' commits. Locks on a volume hold only within one mount.
 
             Examples:
