@@ -15,7 +15,7 @@ listen:
   host: 0.0.0.0
   peer: 7400
   gossip: 7400
-  # The API and the dashboard (docs/guides/https.md). Plain HTTP is for this machine only.
+  # The API and the dashboard (docs/guides/security.md#encrypt-all-traffic). Plain HTTP is for this machine only.
   https: 7443
   http: 7480
   http_host: 127.0.0.1

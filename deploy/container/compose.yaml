@@ -1,4 +1,4 @@
-# Three regions on one machine, one node each. See docs/guides/containers.md.
+# Three regions on one machine, one node each. See docs/reference/installation.md#compose.
 #   make dist && docker compose --file deploy/container/compose.yaml up --build --detach
 name: atoll
 
