@@ -54,7 +54,7 @@ def test_a_pod_stores_its_own_ids_and_has_their_rights(filesystem, tmp_path):
     point = filesystem.mount()
     with pod(point, tmp_path / "copy") as shell:
         shell(0, "umask 077; echo secret >private; mkdir -m 777 shared; touch given; chown 7:8 given")
-        shell(1000, "cd shared; echo data >file; mkdir directory; ln -s file link; mkfifo pipe; mv file moved; ln moved second")
+        shell(1000, "cd -P shared; echo data >file; mkdir directory; ln -s file link; mkfifo pipe; mv file moved; ln moved second")
         assert shell(1000, "cat private 2>/dev/null || echo refused; stat -c %u:%g given shared/moved") == "refused\n7:8\n1000:1000\n"
         assert (tmp_path / "copy/given").stat().st_uid == SHIFT + 7
     owners = {path.name: (path.lstat().st_uid, path.lstat().st_gid) for path in point.rglob("*")}
