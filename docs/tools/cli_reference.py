@@ -88,7 +88,7 @@ def read_argument(dump: dict[str, Any]) -> Argument:
     if dump.get("defaultValue"):
         sentences.append(f"Default: `{dump['defaultValue']}`.")
     repeating = dump.get("isRepeating", False)
-    if repeating and names:
+    if repeating and names and "repeatable" not in " ".join(sentences).lower():
         sentences.append("Repeatable.")
     return Argument(
         names=tuple(names),
