@@ -80,6 +80,10 @@ final class InProcessCluster: @unchecked Sendable {
 
     /// The next probe of a session never returns. Guarded by `lock`.
     var freezesNextProbe = false
+    /// Clients take this node's address for a load balancer's. Guarded by `lock`.
+    var balancer: Int?
+    /// The nodes that clients have asked for their identity, as they do before each attempt to fail over. Guarded by `lock`.
+    var identified: [Int] = []
 
     var deaths: Int { lock.withLock { deathCount } }
 
@@ -311,7 +315,12 @@ final class InProcessCluster: @unchecked Sendable {
 
         var address: String { "node\(index + 1)" }
 
-        func identity() async throws(FileFailure) -> NodeID { NodeID(UInt64(index) + 1) }
+        var isBalanced: Bool { cluster.lock.withLock { cluster.balancer == index } }
+
+        func identity() async throws(FileFailure) -> NodeID {
+            cluster.lock.withLock { cluster.identified.append(index) }
+            return NodeID(UInt64(index) + 1)
+        }
 
         func open(_ filesystem: FilesystemID, options: SessionOptions, within: Duration) async throws(FileFailure) -> SessionID {
             let options = try token.authorized(options)

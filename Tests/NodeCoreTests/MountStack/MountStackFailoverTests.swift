@@ -237,6 +237,19 @@ import Testing
         }
     }
 
+    @Test func aLoadBalancerIsTriedAgainAfterEachNode() async throws {
+        let cluster = try InProcessCluster(seed: 1, nearNodes: 3)
+        defer { cluster.stop() }
+        let endpoint = try await cluster.endpoint()
+        cluster.paused { _ in (cluster.balancer, cluster.identified) = (0, []) }
+        cluster.killRegion(restarts: false)
+        endpoint.lose(endpoint.link)
+        for _ in 0..<3_000 where cluster.paused({ _ in cluster.identified.count < 4 }) { try await Task.sleep(for: .milliseconds(10)) }
+        #expect(cluster.paused { _ in Array(cluster.identified.prefix(4)) } == [0, 1, 0, 2])
+        cluster.restart()
+        await endpoint.end()
+    }
+
     @Test func aSnapshotThatCannotBeRebuiltFailsUntilAReload() async throws {
         try await run(keptVersions: 1) { cluster, mount in
             try await mount.put([1], as: "file")

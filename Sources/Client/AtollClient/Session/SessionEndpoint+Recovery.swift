@@ -123,8 +123,8 @@ extension SessionEndpoint {
                 state.withLock { ($0.isRecovering, $0.isChangingToken) = (false, false) }
                 return delegate.log("the node at \(lost.node.address) is back; the session is intact")
             }
-            // A load balancer leads to the other nodes, whose own addresses may be out of reach.
-            let successors = lost.node.isBalanced ? [lost.node] + others : others + [lost.node]
+            // Behind a load balancer, each attempt at a node's own address may wait for a timeout.
+            let successors = (lost.node.isBalanced ? others.flatMap { [lost.node, $0] } : others) + [lost.node]
             for candidate in present == .isSilent ? successors : nodes.candidates {
                 do throws(FileFailure) {
                     let node: any SessionNode = try await failOver(to: candidate, from: lost, wasEnded: present == .hasEnded)
