@@ -51,7 +51,8 @@ extension FileFailure {
             self = notSent("nothing listens at \(address)", hint: "is the cluster up? see `atoll status` and `atoll up`")
         case NIOSSLError.handshakeFailed:
             self = notSent(
-                "\(address) did not complete the TLS handshake", hint: "is this the node's listen.https port? see `atoll status`")
+                "\(address) did not complete the TLS handshake",
+                hint: "is this the node's listen.https port? if it is a load balancer, check that a node is ready")
         case is IOError, is ChannelError, is HTTPParserError, is NIOSSLError, is BoringSSLError:
             self = make(
                 .unavailable, "the connection to \(address) broke before the response arrived",
