@@ -55,7 +55,13 @@ final class MountStackRun: Sendable {
         /// The other host's file as of the last reload.
         var rivalSeen: [UInt8] = []
         var small: [String] = []
-        var publishedPart: [UInt8]?
+        /// The file that is being written to replace another: its change's index in `replaced`, and its content until it is complete.
+        var replacement: (change: Int, part: [UInt8])?
+        var isCommittingOpenFiles = false
+        /// The replacements that were open during an explicit commit, which syncs them under whatever name they have.
+        var syncedParts: [Int: [UInt8]] = [:]
+
+        mutating func noteSyncedPart() { if isCommittingOpenFiles, let replacement { syncedParts[replacement.change] = replacement.part } }
     }
 
     private let cluster: InProcessCluster
@@ -235,6 +241,11 @@ final class MountStackRun: Sendable {
         switch chance.below(3) {
         case 0:
             let content = [UInt8](repeating: UInt8(chance.below(256)), count: 6_000)
+            let change = replaced.acknowledged + 1
+            shared.withLock {
+                $0.replacement = (change, Array(content[..<3_000]))
+                $0.noteSyncedPart()
+            }
             let file = try await mount.create("temporary")
             try await mount.write(Array(content[..<3_000]), at: 0, to: file)
             // It takes the name before or after it is complete.
@@ -246,6 +257,7 @@ final class MountStackRun: Sendable {
                 if !isEarly { try await mount.rename("temporary", to: replaced.name) }
             }
             await replaced.settle {}
+            shared.withLock { $0.replacement = nil }
         case 1 where small.count > 5:
             for name in small.prefix(4) { try await mount.remove(name) }
             shared.withLock { $0.small.removeFirst(4) }
@@ -315,16 +327,21 @@ final class MountStackRun: Sendable {
         if isBackground {
             // Its limit is real time, which a busy machine may exceed.
             while (try? await mount.commitInBackground()) == nil, goesOn {}
-        } else if case let conflicts = try await mount.commit().conflicts, !conflicts.isEmpty {
-            violate("a commit conflicts at \(conflicts[0].path)")
+        } else {
+            shared.withLock {
+                $0.isCommittingOpenFiles = true
+                $0.noteSyncedPart()
+            }
+            defer { shared.withLock { $0.isCommittingOpenFiles = false } }
+            if let conflict = try await mount.commit().conflicts.first { violate("a commit conflicts at \(conflict.path)") }
         }
         guard goesOn else { return }
         let tree = cluster.state(atLeast: try await latestVersion()).tree
         for (history, first) in zip(all, firsts) {
             guard let content = cluster.content(of: history.name, in: tree) else { return violate("a version lacks \(history.name)") }
-            // An explicit commit publishes open files as they are, and later versions keep that until they are closed.
-            if history === replaced, content.count != 6_000, !isBackground { shared.withLock { $0.publishedPart = content } }
-            if history === replaced, content == shared.withLock({ $0.publishedPart }) { continue }
+            // Versions have the synced state of an open file until it is closed.
+            let parts = history === replaced ? shared.withLock { $0.syncedParts.filter { $0.key > first }.map(\.value) } : []
+            if parts.contains(where: { content == $0 || content.isEmpty }) { continue }
             guard !history.explains(content, at: 0, length: .max, since: first) else { continue }
             violate("a version has \(content.count) bytes of \(history.name) that it has not had since change \(first)")
         }
