@@ -75,12 +75,26 @@ import Testing
                 }
             _ = try session.staged.apply(operation, context: context(now)).get()
             patched += session.changes(for: volume).patches.count
-            try session.commit(&volume, now)
+            #expect(try session.commit(&volume, now).conflicts.isEmpty, "at \(now)")
             #expect(try extents(volume.tree) == extents(session.staged.tree), "at \(now)")
             #expect(try head(volume.tree) == head(session.staged.tree), "at \(now)")
             #expect(try find("log", in: volume.tree).inode.size == find("log", in: session.staged.tree).inode.size, "at \(now)")
         }
         #expect(patched > 0)
+    }
+
+    /// The session's inline bytes end in zeros below an extent, and the volume stores the file without them.
+    @Test func aSessionRecognisesItsOwnFileWithoutTrailingZeros() throws {
+        var volume = empty()
+        var session = try logWriter(&volume, count: 1)
+        let id = try find("log", in: session.staged.tree).id
+        _ = try session.staged.apply(.writeInline(inode: id, write: InlineWrite(offset: 200, [1, 2, 3])), context: context(4)).get()
+        try write([extent(200, 100, 5)], &session, 5)
+        try session.commit(&volume, 6)
+        let stored = try volume.tree.inlineContent(of: find("log", in: volume.tree).id)
+        try #require(stored.count < (try session.staged.tree.inlineContent(of: id)).count)
+        try write([extent(300, 100, 7)], &session, 7)
+        #expect(try session.commit(&volume, 8).conflicts.isEmpty)
     }
 
     enum Interference: CaseIterable { case overwrite, remove, rollback }

@@ -31,6 +31,12 @@ extension NamespaceTree {
             && content(of: id, mine) == tree.content(of: other, theirs)
     }
 
+    /// `hasSameContent` for a session's tree and a `version` of the volume, which may lack the zeros at the end of inline content.
+    func isStored(_ id: InodeID, as other: InodeID, in version: NamespaceTree) -> Bool {
+        hasSameContent(id, as: other, in: version)
+            || inode(id)?.size == version.inode(other)?.size && holdsPrefix(id, of: other, in: version)
+    }
+
     /// Whether a file of another tree begins with the whole content of a file here. See `FileContent.begins(with:)`.
     package func holdsPrefix(_ id: InodeID, of other: InodeID, in tree: NamespaceTree) -> Bool {
         guard let mine = inode(id), let theirs = tree.inode(other), mine.type == .file, theirs.type == .file else { return false }
@@ -58,7 +64,7 @@ extension VolumeChanges {
             guard examined.insert(id.rawValue).inserted else { return nil }
             for name in base.names(of: id) {
                 guard let other = latest.entry(atPathOf: name, in: base)?.inode, let edit = latest.inode(other)?.editID,
-                    base.hasSameContent(id, as: other, in: latest), base.xattrs(of: id) == latest.xattrs(of: other)
+                    base.isStored(id, as: other, in: latest), base.xattrs(of: id) == latest.xattrs(of: other)
                 else { continue }
                 return EquivalentFile(id: id, other: other, otherEdit: edit)
             }

@@ -196,7 +196,7 @@ package struct PublishedObjects: Sendable {
             let ours = result.inode(real).flatMap {
                 let isOurs =
                     before == nil
-                    ? $0.size == inode.size && $0.modified == inode.modified : published.hasSameContent(id, as: real, in: result)
+                    ? $0.size == inode.size && $0.modified == inode.modified : published.isStored(id, as: real, in: result)
                 return inode.isDirectory || isOurs ? $0 : nil
             }
             guard ours != nil || id.isProvisional else { continue }

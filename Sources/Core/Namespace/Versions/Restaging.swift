@@ -83,7 +83,7 @@ struct Fingerprints {
         let isOwn = real[id.rawValue] != nil || published.inode(id)?.editID != base.inode(id)?.editID
         guard isOwn, let current = now.inode(self.id(id)) else { return edit }
         // Another's content may have survived the merge. Overwriting it later must be a conflict.
-        guard current.isDirectory || published.hasSameContent(id, as: self.id(id), in: now) else { return base.inode(id)?.editID ?? 0 }
+        guard current.isDirectory || published.isStored(id, as: self.id(id), in: now) else { return base.inode(id)?.editID ?? 0 }
         return current.editID
     }
 }
