@@ -181,7 +181,8 @@ extension NodeState {
             }
         case .snapshotReceived(let id, let metadata, let machine):
             guard let applied = node.groups.with(id, { $0.applied }), metadata.index > applied, node.halt(of: id) == nil else { return }
-            guard !node.groups.departing.contains(id) else { return node.discard(machine) }
+            // A replica that has not started yet will replay its own log onto its machine. The leader sends the snapshot again.
+            guard node.groups.raft.contains(id), !node.groups.departing.contains(id) else { return node.discard(machine) }
             if let pending = node.groups.applying[id], metadata.index <= pending.lastIndex {
                 // Raft has handed these entries over already, so it only acknowledges the snapshot.
                 node.discard(machine)
