@@ -88,7 +88,9 @@ struct ClientPool {
             options.version = (clients[index].lost?.version ?? clients[index].pinned).map { VersionID($0) }
             // As a mount does: its node asks others where the time went.
             options.tellsWaits = index % 2 == 1
-            return issue(index, limit: 33_000_000_000, &world) { request, _ in .openSession(request, filesystem, options) }
+            // An open has no deadline. The node's own limit begins when it reads the request.
+            let pause = max(0, world.hosts[clients[index].node].pausedUntil - world.now)
+            return issue(index, limit: pause + 33_000_000_000, &world) { request, _ in .openSession(request, filesystem, options) }
         }
         if clients[index].job == nil {
             guard let job = nextJob(index, &world) else { return finish(index, &world) }
