@@ -1,6 +1,7 @@
 """Writes survive the deletion of a pod, the loss of its mount process, and upgrades."""
 
 import json
+import re
 
 from kube import on_machine, wait_for
 from releases import NEXT_IMAGE
@@ -55,8 +56,12 @@ def test_lost_writes_are_reported_and_release_the_pod(apps, nodes):
     apps.start("writer", uncommitted("deleted"))
     apps.shell("writer", "printf lost >/data/file; sync /data/file")
     nodes.cli("volume", "delete", "deleted", "--yes")
-    apps.kubectl("delete", "pod", "writer", "--timeout=300s")
-    wait_for(lambda: apps.events("writer", "CommitFailed"))
+    apps.kubectl("delete", "pod", "writer", "--wait=false")
+    # The pod stays for as long as an undelete could save its writes.
+    notice = wait_for(lambda: [event for event in apps.events("writer", "CommitFailed") if "is in the trash" in event])[0]
+    assert apps.get("pod", "writer")["metadata"]["deletionTimestamp"]
+    nodes.cli("volume", "delete", re.search(r"undelete (vo-\w+)", notice)[1], "--permanent", "--yes")
+    apps.wait("pod/writer", "delete")
 
 
 def mount_processes():
