@@ -42,8 +42,11 @@ struct VolumePolicy: MountPolicy {
         guard let victim, !victim.isDirectory, !victim.isRetired else {
             return try await calls.unlink(place, replacingBy: source, object: nil)
         }
+        var endsFailedFile = false
+        if victim.failure != nil { endsFailedFile = (try? await calls.stat(place.parent, place.name))?.links == 1 }
         try await calls.unlink(place, replacingBy: source, object: nil) { .mount(.keepingOrphan($0)) }
         inodes.with { $0.didOrphan(victim.number, victim.inode) }
+        if endsFailedFile { inodes.with { $0.didRemoveOpenFile(victim.number) } }
     }
 
     func checkPath(to number: UInt64) async throws(FileFailure) {
