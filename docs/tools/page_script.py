@@ -46,7 +46,9 @@ def steps_of(page: markdown_text.Page) -> list[Step]:
     for number, line in enumerate(page.prose, start=1):
         if (directive := directive_of(line)).startswith("run: "):
             steps.append(Step(number, directive.removeprefix("run: ")))
-        elif directive and not directive.startswith(("check:", "bench: ", "/bench")) and not (BLOCK_DIRECTIVE.fullmatch(directive) and number + 1 in blocks):
+        elif BLOCK_DIRECTIVE.fullmatch(directive) and number + 1 in blocks:
+            pass
+        elif directive and not directive.startswith(("check:", "bench: ", "/bench")):
             raise ValueError(f"line {number}: `{directive}` is not a directive, or is not directly above a block")
         if (block := blocks.get(number)) is None:
             continue
