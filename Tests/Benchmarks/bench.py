@@ -5,7 +5,6 @@ otherwise only prints. The pages are written once the results have every standar
 """
 
 import argparse
-import datetime
 import hashlib
 import importlib
 import json
@@ -155,7 +154,7 @@ def main() -> None:
         if results and name not in PRINTED_ONLY:
             if origin(options.program, options.scratch) != results.origin:
                 raise Failure(f"{options.program} changed during the run; measure a copy that no build replaces")
-            results.add(name, report, datetime.date.today().isoformat())
+            results.reports[name] = report
             results.save(options.results)
     if failed:
         raise Failure(f'the pages are unchanged, because parts failed; repeat them with `make bench PARTS="{" ".join(failed)}"`')

@@ -27,23 +27,19 @@ class Origin:
 @dataclass
 class Results:
     origin: Origin
-    #: Both by part.
+    #: By part.
     reports: dict[str, Report] = field(default_factory=dict)
-    dates: dict[str, str] = field(default_factory=dict)
 
     @staticmethod
     def load(path: Path) -> "Results":
         saved = json.loads(path.read_text())
-        return Results(Origin(**saved["origin"]), {part: Report(**report) for part, report in saved["reports"].items()}, saved["dates"])
+        return Results(Origin(**saved["origin"]), {part: Report(**report) for part, report in saved["reports"].items()})
 
     def save(self, path: Path) -> None:
         path.parent.mkdir(parents=True, exist_ok=True)
         draft = path.with_suffix(".new")
         draft.write_text(json.dumps(asdict(self), indent=1))
         draft.replace(path)
-
-    def add(self, part: str, report: Report, date: str) -> None:
-        self.reports[part], self.dates[part] = report, date
 
 
 def results_to_extend(path: Path, origin: Origin) -> Results | None:
@@ -65,9 +61,7 @@ def write_pages(root: Path, results: Results, required: Sequence[str], optional:
     if missing := [part for part in required if part not in results.reports]:
         raise Failure(f'the pages are unchanged, because parts are missing; add them with `make bench PARTS="{" ".join(missing)}"`')
     parts = [part for part in (*required, *optional) if part in results.reports]
-    dates = sorted({results.dates[part] for part in parts})
-    when = f"on {dates[0]}" if len(dates) == 1 else f"from {dates[0]} to {dates[-1]}"
-    run = f"`make bench` measured Atoll {results.origin.version} {when}, on this machine:\n{results.origin.machine}."
+    run = f"`make bench` measured Atoll {results.origin.version} on this machine:\n{results.origin.machine}."
     blocks = {"run": run} | {part: f"This run left the part out. `make bench PARTS={part}` adds it." for part in optional}
     for part in parts:
         blocks |= results.reports[part].blocks

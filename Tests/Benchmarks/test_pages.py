@@ -24,8 +24,8 @@ class PageTests(unittest.TestCase):
         (self.root / BENCHMARKS).write_text(page("run", "reads", "writes", "large"))
         (self.root / README).write_text(page("headline"))
         self.results = Results(ORIGIN)
-        self.results.add("second", Report({"writes": r"written \1"}, "Second headline."), "2030-01-02")
-        self.results.add("first", Report({"reads": "read"}, "First headline."), "2030-01-02")
+        self.results.reports["second"] = Report({"writes": r"written \1"}, "Second headline.")
+        self.results.reports["first"] = Report({"reads": "read"}, "First headline.")
 
     def texts(self) -> list[str]:
         return [(self.root / name).read_text() for name in (BENCHMARKS, README)]
@@ -46,14 +46,14 @@ class PageTests(unittest.TestCase):
         self.assertIn("First headline.\n\nSecond headline.", readme)
         for old, new in zip(before, (benchmarks, readme), strict=True):
             self.assertEqual(BLOCK.sub("", new), BLOCK.sub("", old))
-            self.assertIn("Atoll 1.2.3 (abc1234) on 2030-01-02, on this machine:\n2 cores.", new)
+            self.assertIn("Atoll 1.2.3 (abc1234) on this machine:\n2 cores.", new)
             self.assertNotIn("stale", new)
             self.assertNotIn(ORIGIN.host, new)
         self.assertEqual(self.write(), [benchmarks, readme])
 
     def test_an_optional_part_keeps_no_figures_of_an_earlier_run(self) -> None:
-        self.results.add("large", Report({"large": "many files"}), "2030-01-03")
-        self.assertRegex(self.write()[0], "(?s)from 2030-01-02 to 2030-01-03.*many files")
+        self.results.reports["large"] = Report({"large": "many files"})
+        self.assertIn("many files", self.write()[0])
         del self.results.reports["large"]
         self.assertNotIn("many files", self.write()[0])
         self.assertIn("PARTS=large", self.texts()[0])
