@@ -25,6 +25,8 @@ def test_every_scenario_passes_and_leaves_nothing_behind(tmp_path, nodes):
     assert result.returncode == 0, result.stdout + result.stderr
     counts = [int(number) for number in re.findall(r"^[a-z-]+: (\d+) operations", result.stdout, re.MULTILINE)]
     assert len(counts) == count(quick=len(QUICK), long=21) and min(counts) > 0 and sum(counts) >= operations, result.stdout
+    if nodes == 3:
+        assert re.search(r"^holders: .* restarts?, .*at least [1-9]\d* bytes read directly$", result.stdout, re.MULTILINE)
     assert str(tmp_path) not in Path("/proc/self/mountinfo").read_text()
     assert list(tmp_path.iterdir()) == []
 
