@@ -226,6 +226,21 @@ import Testing
         #expect(crashAt > 3, "compaction makes more calls than that")
     }
 
+    @Test func aScrubResumesAfterARestart() throws {
+        let scratch = try Scratch()
+        func step() throws -> ScrubStep {
+            let store = try ChunkStore(scratch.path, options: Sample.smallStore)
+            try store.put((0..<40).map { Sample.random($0, 1_000) })
+            let step = try store.scrub(budget: 30_000)
+            try store.close()
+            return step
+        }
+        let steps = try (0..<3).map { _ in try step() }
+        #expect(steps.map(\.chunks) == [30, 10, 30] && steps.map(\.isRoundComplete) == [false, true, false])
+        try scratch.write([0xff], to: "scrub.json")
+        #expect(try step().chunks == 30)
+    }
+
     @Test func scrubFindsDecayAtItsRate() throws {
         let scratch = try Scratch()
         let store = try ChunkStore(scratch.path, options: Sample.smallStore)

@@ -184,23 +184,28 @@ extension ChunkStore {
     }
 
     /// Verifies the hashes of about `budget` raw bytes of chunks, in id order, and records missing checksums. Each call continues where
-    /// the last one stopped. Call it at the rate that the disk can spare.
+    /// the last one stopped, also after a restart. Call it at the rate that the disk can spare.
     package func scrub(budget: Int) throws(StorageError) -> ScrubStep {
         compactor.lock()
         defer { compactor.unlock() }
+        var position = scrubPosition ?? ScrubPosition(in: directory, system: system)
+        defer {
+            position.save()
+            scrubPosition = position
+        }
         var step = ScrubStep()
         var learned: [(id: ChunkID, value: ChunkChecksum)] = []
         // A full disk must not stop the scrub; the next round tries again.
         defer { if !learned.isEmpty { try? index.add([], checksums: learned) } }
         while step.bytes < budget {
-            let rows = try index.rows(after: scrubCursor, limit: 32)
+            let rows = try index.rows(after: position.last, limit: 32)
             guard !rows.isEmpty else {
-                scrubCursor = nil
+                position.last = nil
                 step.isRoundComplete = true
                 return step
             }
             for (id, location) in rows {
-                scrubCursor = id
+                position.last = id
                 step.chunks += 1
                 step.bytes += Int(location.rawLength)
                 do throws(StorageError) {

@@ -105,7 +105,8 @@ package final class ChunkStore: @unchecked Sendable {
     var compaction: CompactionCursor?
     /// Small packs up to this number are being merged.
     var mergingUpTo: UInt64 = 0
-    var scrubCursor: ChunkID?
+    /// Read at the first step of the scrub.
+    var scrubPosition: ScrubPosition?
     var freedBytes: UInt64 = 0
     var movedBytes: UInt64 = 0
 
