@@ -39,3 +39,42 @@ internal import Synchronization
         return digest == other.digest
     }
 }
+
+/// An object that is derived from a page's content, once it is known. Any number of threads may read and fill the cache at once.
+@usableFromInline package struct CachedObject: ~Copyable, @unchecked Sendable {
+    private let pointer = Atomic<Unmanaged<AnyObject>?>(nil)
+
+    @usableFromInline init() {}
+
+    deinit { pointer.load(ordering: .relaxed)?.release() }
+
+    package var object: AnyObject? { pointer.load(ordering: .acquiring)?.takeUnretainedValue() }
+
+    /// Keeps `object`, unless another thread has filled the cache first.
+    package func fill(_ object: some AnyObject & Sendable) {
+        let retained = Unmanaged<AnyObject>.passRetained(object)
+        if !pointer.compareExchange(expected: nil, desired: retained, ordering: .acquiringAndReleasing).exchanged { retained.release() }
+    }
+
+    /// Only for the holder of the only reference to the page.
+    func clear() {
+        guard let old = pointer.load(ordering: .relaxed) else { return }
+        pointer.store(nil, ordering: .relaxed)
+        old.release()
+    }
+}
+
+/// The caches of a page that the map itself does not fill.
+@usableFromInline package struct PageCaches: ~Copyable, Sendable {
+    /// The page's content address, for a map that is stored.
+    package let address = CachedObject()
+    /// An aggregate over the page's entries.
+    package let summary = CachedObject()
+
+    @usableFromInline init() {}
+
+    @usableFromInline func clear() {
+        address.clear()
+        summary.clear()
+    }
+}

@@ -1,4 +1,4 @@
-/// A key or value that a `SortedMap` can store as bytes in a leaf. The packed form exists only in memory, so it may change freely.
+/// A key or value that a `SortedMap` can store as bytes in a leaf. The namespace stores its leaves, so the encoding of numbers is frozen.
 ///
 /// Trivial types get a default that copies their memory.
 @usableFromInline package protocol Packable {
@@ -65,7 +65,7 @@ extension Packable where Self: BitwiseCopyable {
     }
 }
 
-/// Reads one entry of a leaf. It checks no bounds, because it only ever reads what a `Packer` in this process wrote.
+/// Reads one entry of a leaf. It checks no bounds, because it only reads what a `Packer` wrote or a loader has validated.
 /// It points into the leaf and must not outlive the call that receives it.
 @usableFromInline package struct Unpacker {
     @usableFromInline var position: UnsafeRawPointer

@@ -26,7 +26,7 @@
         base + ((count &+ 1) &* 4 &+ Self.offset(index, in: base))
     }
 
-    @inlinable @inline(__always) func read<Result>(at index: Int, _ body: (inout Unpacker) -> Result) -> Result {
+    @inlinable @inline(__always) package func read<Result>(at index: Int, _ body: (inout Unpacker) -> Result) -> Result {
         precondition(index >= 0 && index < count, "no such entry in the leaf")
         return buffer.withUnsafeBytes { bytes in
             attachments.withUnsafeBufferPointer { attached in
@@ -70,15 +70,42 @@
         }
     }
 
-    private func attachment(at index: Int) -> [UInt8] { attachments.isEmpty ? [] : attachments[index] }
+    package func attachment(at index: Int) -> [UInt8] { attachments.isEmpty ? [] : attachments[index] }
 
     private func offset(_ index: Int) -> Int { count == 0 ? 0 : buffer.withUnsafeBytes { Self.offset(index, in: $0.baseAddress!) } }
 
-    private func withBytes<Result>(of range: Range<Int>, _ body: (UnsafeRawBufferPointer) -> Result) -> Result {
+    package func withBytes<Result>(of range: Range<Int>, _ body: (UnsafeRawBufferPointer) -> Result) -> Result {
         precondition(range.lowerBound >= 0 && range.upperBound <= count, "no such entries in the leaf")
         let table = (count + 1) * 4
         let place = table + offset(range.lowerBound)..<table + offset(range.upperBound)
         return buffer.withUnsafeBytes { body(UnsafeRawBufferPointer(rebasing: $0[place])) }
+    }
+
+    // MARK: Storing
+
+    package var hasAttachments: Bool { attachments.contains { !$0.isEmpty } }
+
+    /// The offsets and the entries, without the unused bytes. They depend only on the entries.
+    package func withImage<Result>(_ body: (UnsafeRawBufferPointer) -> Result) -> Result {
+        let length = count == 0 ? 0 : (count + 1) * 4 + offset(count)
+        return buffer.withUnsafeBytes { body(UnsafeRawBufferPointer(rebasing: $0[..<length])) }
+    }
+
+    /// Copies an image. Nil unless its offsets divide it into `count` entries; the caller must validate those before it reads them.
+    package init?(image: UnsafeRawBufferPointer, count: Int, attachments: [[UInt8]]) {
+        guard attachments.isEmpty || attachments.count == count else { return nil }
+        guard count > 0 else { if image.isEmpty { return } else { return nil } }
+        let table = (count + 1) * 4
+        guard table <= image.count, let base = image.baseAddress, Self.offset(0, in: base) == 0,
+            table + Self.offset(count, in: base) == image.count,
+            (0..<count).allSatisfy({ Self.offset($0, in: base) < Self.offset($0 + 1, in: base) })
+        else { return nil }
+        buffer = [UInt8](unsafeUninitializedCapacity: image.count + Self.padding) { new, initialized in
+            UnsafeMutableRawBufferPointer(new).copyMemory(from: image)
+            (new.baseAddress! + image.count).initialize(repeating: 0, count: Self.padding)
+            initialized = image.count + Self.padding
+        }
+        (self.count, self.attachments) = (count, attachments)
     }
 
     // MARK: Changing

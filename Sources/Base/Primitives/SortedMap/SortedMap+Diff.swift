@@ -87,7 +87,7 @@ extension SortedMap {
         }
 
         @inlinable mutating func compare(_ a: Page, _ lowA: Key?, _ b: Page, _ lowB: Key?) {
-            if a === b || Self.haveEqualHashes(a, b) {
+            if a.isKnownEqual(to: b) {
                 old.skip()
                 new.skip()
                 return
@@ -103,10 +103,6 @@ extension SortedMap {
                 if heightA >= heightB { openOld() }
                 if heightB >= heightA { openNew() }
             }
-        }
-
-        @inlinable static func haveEqualHashes(_ a: Page, _ b: Page) -> Bool {
-            a.height == b.height && a.hash.matches(b.hash)
         }
 
         /// Whether `key` is before everything in a page that begins at `low` (nil: at the very start).

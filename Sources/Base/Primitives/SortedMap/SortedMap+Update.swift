@@ -29,9 +29,11 @@ extension SortedMap {
         while root.height > 0, root.children.count == 1 { root = root.children[0] }
     }
 
-    /// Makes the page the caller's own and forgets its digest.
+    /// Makes the page the caller's own and clears its caches.
     @inlinable static func own(_ page: inout Page) {
-        if isKnownUniquelyReferenced(&page) { page.hash.clear() } else { page = page.copy() }
+        guard isKnownUniquelyReferenced(&page) else { return page = page.copy() }
+        page.hash.clear()
+        page.caches.clear()
     }
 
     /// Returns the new right neighbour of `page` where the key is a boundary that cut it.

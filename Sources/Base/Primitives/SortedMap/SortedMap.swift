@@ -42,7 +42,7 @@
         self.salt = salt
     }
 
-    @inlinable init(root: Page, count: Int, salt: UInt64) {
+    @inlinable package init(root: Page, count: Int, salt: UInt64) {
         self.root = root
         self.count = count
         self.salt = salt

@@ -5,7 +5,7 @@
 /// below, and `keys[i]` is where `children[i + 1]` begins; nothing says where `children[0]` begins,
 /// for it begins where the page does.
 ///
-/// Sendable by rule, not by the compiler: a shared page is never written, except for its digest cache, which is atomic.
+/// Sendable by rule, not by the compiler: a shared page is never written, except for its caches, which are atomic.
 @usableFromInline package final class SortedMapPage<Key: SortedMapKey, Value: Packable & Equatable & Sendable>: @unchecked Sendable {
     @usableFromInline package let height: Int
     // Changed through the only reference alone, so that accesses exclude each other without being counted.
@@ -14,21 +14,24 @@
     @usableFromInline @exclusivity(unchecked) package var children: [SortedMapPage]
     /// Covers the whole subtree.
     @usableFromInline let hash: DigestCache
+    @usableFromInline package let caches: PageCaches
 
-    @inlinable init(leaf entries: PackedEntries) {
+    @inlinable package init(leaf entries: PackedEntries) {
         height = 0
         keys = []
         self.entries = entries
         children = []
         hash = DigestCache()
+        caches = PageCaches()
     }
 
-    @inlinable init(height: Int, keys: [Key], children: [SortedMapPage]) {
+    @inlinable package init(height: Int, keys: [Key], children: [SortedMapPage]) {
         self.height = height
         self.keys = keys
         entries = PackedEntries()
         self.children = children
         hash = DigestCache()
+        caches = PageCaches()
     }
 
     /// A copy that its holder may change. It has no digest, because it is about to change.
@@ -36,9 +39,20 @@
         height == 0 ? SortedMapPage(leaf: entries) : SortedMapPage(height: height, keys: keys, children: children)
     }
 
+    /// Whether the two are known to have the same entries; false proves nothing.
+    @inlinable package func isKnownEqual(to other: SortedMapPage) -> Bool {
+        self === other || height == other.height && hash.matches(other.hash)
+    }
+
+    /// Nil until the digest of a map with this page has been computed.
+    package var knownDigest: SortedMapDigest? { hash.digest }
+
+    /// Sets the digest of a page that was loaded, from the verified reference to it.
+    package func assume(_ digest: SortedMapDigest) { hash.fill(digest) }
+
     @inlinable package func key(at index: Int) -> Key { entries.read(at: index) { Key(unpacking: &$0) } }
 
-    @inlinable func entry(at index: Int) -> (key: Key, value: Value) {
+    @inlinable package func entry(at index: Int) -> (key: Key, value: Value) {
         entries.read(at: index) { (Key(unpacking: &$0), Value(unpacking: &$0)) }
     }
 
@@ -51,7 +65,7 @@
     }
 
     /// How many keys are before `key`: in a leaf the index of the key, or where it would be.
-    @inlinable func lowerBound(_ key: Key) -> Int {
+    @inlinable package func lowerBound(_ key: Key) -> Int {
         if height == 0 { return entries.search(key).index }
         return keys.withUnsafeBufferPointer { keys in
             var low = 0
@@ -65,7 +79,7 @@
     }
 
     /// The index of the child of this inner page that would hold `key`.
-    @inlinable func upperBound(_ key: Key) -> Int {
+    @inlinable package func upperBound(_ key: Key) -> Int {
         keys.withUnsafeBufferPointer { keys in
             var low = 0
             var high = keys.count
