@@ -24,8 +24,10 @@ package struct SnapshotDecoder {
     private var versions: [VersionRecord] = []
     private var tree: NamespaceTree?
     private var expected: NamespaceDigest?
+    private let findPage: ((PageReference) -> AddressedPage?)?
 
-    package init() {}
+    /// With `pages`, which returns the root page that a reference names, it reads a manifest.
+    package init(pages: ((PageReference) -> AddressedPage?)? = nil) { findPage = pages }
 
     package mutating func consume(_ piece: [UInt8]) throws(SnapshotError) {
         defer { pieces += 1 }
@@ -34,7 +36,9 @@ package struct SnapshotDecoder {
             var reader = XDRReader(piece)
             guard try reader.uint32() == SnapshotItem.magic else { throw .badValue(what: "start of a piece", value: 0) }
             let version = try reader.uint32()
-            guard version == SnapshotItem.formatVersion else { throw .badValue(what: "version of the format", value: UInt64(version)) }
+            guard version == (findPage == nil ? SnapshotItem.formatVersion : SnapshotItem.manifestVersion) else {
+                throw .badValue(what: "version of the format", value: UInt64(version))
+            }
             let number = try reader.uint32()
             guard number == UInt32(pieces) else { throw .badValue(what: "piece that comes next", value: UInt64(number)) }
             while reader.remaining > 0 { try item(&reader) }
@@ -69,7 +73,9 @@ package struct SnapshotDecoder {
         guard let item = SnapshotItem(rawValue: tag), (item == .header) == (header == nil), expected == nil else {
             throw .badValue(what: "item that may come here", value: UInt64(tag))
         }
-        if item != .header, item != .record, live == nil { live = NamespaceTree(records: builder.finish(), statistics: statistics) }
+        if item != .header, item != .record, item != .root, live == nil {
+            live = NamespaceTree(records: builder.finish(), statistics: statistics)
+        }
         switch item {
         case .header:
             let settings = try reader.value(NamespaceSettings.self)
@@ -94,6 +100,7 @@ package struct SnapshotDecoder {
         case .writeState: writeState = try reader.value()
         case .version: try version(&reader)
         case .delta: try delta(&reader)
+        case .root: try root(&reader)
         case .end:
             try closeVersion()
             expected = try reader.value()
@@ -109,6 +116,16 @@ package struct SnapshotDecoder {
             VersionRecord(
                 id: try reader.value(), time: try reader.value(), info: try reader.value(), digest: try reader.value(),
                 filesChanged: try reader.uint64(), bytesAdded: try reader.uint64(), tree: newer))
+    }
+
+    /// The first root is the live tree's, and each later one is that of the version before it.
+    private mutating func root(_ reader: inout XDRReader) throws(XDRError) {
+        let reference = try reader.value(PageReference.self)
+        guard live == nil || tree != nil, let root = findPage?(reference), root.reference == reference, root.salt == header?.settings.salt
+        else { throw .badValue(what: "stored root page", value: reference.address.words.0) }
+        let found = NamespaceTree(
+            records: NamespaceTree.Records(root: root.page, count: reference.records, salt: root.salt), statistics: try reader.value())
+        if live == nil { live = found } else { tree = found }
     }
 
     private mutating func delta(_ reader: inout XDRReader) throws(XDRError) {

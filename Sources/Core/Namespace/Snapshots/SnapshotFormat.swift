@@ -22,9 +22,11 @@ import Primitives
 /// | 14 | undo version | one entry of the undo history, oldest first; after its state |
 /// | 13 | lifetimes | the leases and expiries of a network file system's snapshots; before the end, if there are any |
 /// | 15 | write state | the write mode and its revision; before the end, if it has ever been set |
+/// | 16 | root | the root page of a tree and its statistics; in version 2, instead of the records and of each version's deltas |
 ///
 /// The newest version is written as its difference from the live tree, each older one as its
 /// difference from the next newer: the whole is as large as the live tree and what ever changed.
+/// Version 2 is a *manifest*: its trees are stored as pages, apart from it.
 enum SnapshotItem: UInt32 {
     case header = 1
     case record = 2
@@ -41,9 +43,11 @@ enum SnapshotItem: UInt32 {
     case undoVersion = 14
     case lifetimes = 13
     case writeState = 15
+    case root = 16
 
     static let magic: UInt32 = 0x4154_4e53
     static let formatVersion: UInt32 = 1
+    static let manifestVersion: UInt32 = 2
 }
 
 /// Why a snapshot was refused.
@@ -77,11 +81,13 @@ package struct SnapshotEncoder: Sendable {
 
     private let state: NamespaceState
     private let target: Int
+    private let isManifest: Bool
     private var phase = Phase.header
     private var piece: UInt32 = 0
 
     /// `target` is where a piece ends, in bytes; an item may pass it by 200 KiB.
-    package init(_ state: NamespaceState, target: Int? = nil) {
+    package init(_ state: NamespaceState, target: Int? = nil, asManifest: Bool = false) {
+        isManifest = asManifest
         self.state = state
         self.target = min(target ?? Self.target, Self.target)
     }
@@ -89,9 +95,9 @@ package struct SnapshotEncoder: Sendable {
     /// The next piece; nil after the last.
     package mutating func next() -> [UInt8]? {
         if case .done = phase { return nil }
-        var writer = XDRWriter(reserving: target + 1_024)
+        var writer = XDRWriter(reserving: isManifest ? 0 : target + 1_024)
         writer.write(SnapshotItem.magic)
-        writer.write(SnapshotItem.formatVersion)
+        writer.write(isManifest ? SnapshotItem.manifestVersion : SnapshotItem.formatVersion)
         writer.write(piece)
         piece += 1
         while writer.bytes.count < target {
@@ -105,7 +111,8 @@ package struct SnapshotEncoder: Sendable {
         switch phase {
         case .header:
             writeHeader(&writer)
-            phase = .records(state.tree.records.makeIterator())
+            if isManifest { Self.writeRoot(of: state.tree, &writer) }
+            phase = isManifest ? .references(state.references.byInode.makeIterator()) : .records(state.tree.records.makeIterator())
         case .records(var iterator):
             phase = .done
             let entry = iterator.next()
@@ -138,6 +145,11 @@ package struct SnapshotEncoder: Sendable {
             let versions = state.history.versions
             writer.write(SnapshotItem.version.rawValue)
             versions[index].encodeHeader(to: &writer)
+            if isManifest {
+                Self.writeRoot(of: versions[index].tree, &writer)
+                phase = .version(index - 1)
+                return
+            }
             let newer = index + 1 < versions.count ? versions[index + 1].tree : state.tree
             phase = .deltas(index, versions[index].tree.records.differences(from: newer.records))
         case .deltas(let index, var differences):
@@ -196,6 +208,10 @@ package struct SnapshotEncoder: Sendable {
         writer.write(state.lastChange)
         writer.write(state.conflictLog.lastID)
         writer.write(state.isSession)
+    }
+
+    private static func writeRoot(of tree: NamespaceTree, _ writer: inout XDRWriter) {
+        write(.root, AddressedPage(rootOf: tree).reference, tree.statistics, &writer)
     }
 
     private static func write(_ item: SnapshotItem, _ key: some XDRCodable, _ value: some XDRCodable, _ writer: inout XDRWriter) {

@@ -10,17 +10,14 @@ extension NamespaceState {
 
     /// Bytes of the distinct chunks that the live tree references, uncompressed, plus its inline data.
     ///
-    /// It reads the whole tree, so call it on a copy, off the node's loop.
+    /// Its time grows with the number of chunks, so call it on a copy, off the node's loop.
     package func deduplicatedBytes() -> UInt64 {
         var seen: Set<ChunkID> = []
         var total: UInt64 = 0
-        var records = tree.records.makeIterator()
-        while let (key, record) = records.next() {
-            switch record {
-            case .extent(_, let chunk, _): if seen.insert(chunk.id).inserted { total += UInt64(chunk.length) }
-            case .bytes(let bytes): if key.kind == NamespaceKey.Kind.inline.rawValue { total += UInt64(bytes.count) }
-            case .attributes, .entry, .link: break
-            }
+        tree.records.root.forEachSummarised { total += $0.summary.inlineBytes }
+        var scan = ChunkScan(tree, besides: nil)
+        while let chunks = scan.next(limit: 4_096) {
+            for chunk in chunks where seen.insert(chunk.id).inserted { total += UInt64(chunk.length) }
         }
         return total
     }

@@ -5,11 +5,15 @@ package import Primitives
 /// find what is missing.
 ///
 /// It holds the state as it was and gives references in portions, so marking can be spread over time:
-/// what is written after it began must be marked by whoever writes it. A chunk comes as often as
-/// pieces name it; of a version only what the next newer one does not have at the same place.
+/// what is written after it began must be marked by whoever writes it. A chunk may come several
+/// times; of a version only what the next newer one does not have at the same place.
 package struct ChunkScan: Sendable {
-    private var live: NamespaceTree.Records.Iterator?
-    private var differences: NamespaceTree.Records.Differences?
+    /// What opening a page takes from a budget; each chunk takes 1.
+    private static var pageCost: Int { 4 }
+
+    private var walk: ExtentWalk?
+    /// The chunks of the last page that have not been returned.
+    private var rest: ArraySlice<ChunkReference> = []
     /// Trees to look at, the last first, each against one that names the rest.
     private var pairs: [(tree: NamespaceTree, newer: NamespaceTree)] = []
     private var listed: [ArraySlice<ChunkReference>] = []
@@ -17,7 +21,7 @@ package struct ChunkScan: Sendable {
     /// `lists` are further chunks, which no tree of the state needs to name.
     package init(_ state: NamespaceState, and lists: [[ChunkReference]] = []) {
         listed = lists.map { $0[...] }
-        live = state.tree.records.makeIterator()
+        walk = ExtentWalk(state.tree, besides: nil)
         let versions = state.history.versions
         for (position, version) in versions.enumerated() {
             pairs.append((version.tree, position + 1 < versions.count ? versions[position + 1].tree : state.tree))
@@ -26,7 +30,7 @@ package struct ChunkScan: Sendable {
 
     /// What a tree names and another, if there is one, does not at the same place.
     package init(_ tree: NamespaceTree, besides other: NamespaceTree?) {
-        if let other { pairs = [(tree, other)] } else { live = tree.records.makeIterator() }
+        walk = ExtentWalk(tree, besides: other)
     }
 
     /// What an earlier state of a file system named and the present one may not.
@@ -38,41 +42,37 @@ package struct ChunkScan: Sendable {
         }
     }
 
-    /// Looks at up to `limit` records and gives the chunks among them; nil once there are no more.
+    /// Does work in proportion to `limit`, and returns at most that many chunks; nil once there are no more.
     package mutating func next(limit: Int) -> [ChunkReference]? {
         precondition(limit > 0, "a scan needs a positive limit")
         var budget = limit
         return next(budget: &budget)
     }
 
-    /// As `next(limit:)`; subtracts the records that it has visited from `budget`.
+    /// As `next(limit:)`; subtracts its work from `budget`.
     package mutating func next(budget: inout Int) -> [ChunkReference]? {
         var found: [ChunkReference] = []
         while budget > 0 {
+            guard rest.isEmpty else {
+                let part = rest.prefix(budget)
+                found += part
+                budget -= part.count
+                rest = rest.dropFirst(part.count)
+                continue
+            }
+            if let chunks = walk?.step() {
+                rest = chunks[...]
+                budget -= min(budget, Self.pageCost)
+                continue
+            }
             budget -= 1
-            if var iterator = live.take() {
-                if let (_, record) = iterator.next() {
-                    live = iterator
-                    if case .extent(_, let chunk, _) = record { found.append(chunk) }
-                }
-                continue
+            if let list = listed.popLast() {
+                (walk, rest) = (nil, list)
+            } else if let (tree, newer) = pairs.popLast() {
+                walk = ExtentWalk(tree, besides: newer)
+            } else {
+                return found.isEmpty ? nil : found
             }
-            if var running = differences.take() {
-                if let difference = running.next() {
-                    differences = running
-                    if case .extent(_, let chunk, _)? = difference.new { found.append(chunk) }
-                }
-                continue
-            }
-            if var list = listed.popLast() {
-                if let chunk = list.popFirst() {
-                    listed.append(list)
-                    found.append(chunk)
-                }
-                continue
-            }
-            guard let (tree, newer) = pairs.popLast() else { return found.isEmpty ? nil : found }
-            differences = tree.records.differences(from: newer.records)
         }
         return found
     }

@@ -1,6 +1,6 @@
 package import Primitives
 
-// How keys and records are laid out in the leaves of the map. This form is never stored, sent or hashed.
+// How keys and records are laid out in the leaves of the map. Stored pages have this form (docs/formats/pages.md), so it is frozen.
 
 extension Packer {
     /// Rotates the provisional bit to the bottom, so that a session's inode numbers are short too.
@@ -20,8 +20,8 @@ extension Unpacker {
 
 /// The inode, a byte with the kind and two flags, then the offset unless it is zero and the name unless it is empty.
 extension NamespaceKey {
-    private static var hasOffset: UInt8 { 1 }
-    private static var hasName: UInt8 { 2 }
+    static var hasOffset: UInt8 { 1 }
+    static var hasName: UInt8 { 2 }
 
     package var packedSizeLimit: Int { 1 + 3 * Packer.numberLimit + name.count }
 
@@ -57,7 +57,7 @@ extension NamespaceKey {
 
 /// A tag byte, then the fields of the case.
 extension NamespaceRecord {
-    private enum Tag: UInt8 {
+    enum Tag: UInt8 {
         case attributes, entry, extent, shortBytes, longBytes, link
     }
 
@@ -150,5 +150,36 @@ extension Inode {
         verifier = unpacker.number()
         parent = InodeID(unpacker.inode())
         nameHash = unpacker.fixed()
+    }
+}
+
+/// The few fields of an entry that a scan over many leaves needs. Reading them allocates nothing.
+enum PackedFact {
+    case chunk(ChunkReference)
+    case inline(bytes: Int)
+    /// An inode without links, or an entry that may be a `HiddenName`.
+    case removedFile
+    case none
+
+    @inline(__always) init(_ unpacker: inout Unpacker) {
+        _ = unpacker.number()
+        let head: UInt8 = unpacker.fixed()
+        if head & NamespaceKey.hasOffset != 0 { _ = unpacker.number() }
+        let name = head & NamespaceKey.hasName != 0 ? unpacker.bytes() : UnsafeRawBufferPointer(start: nil, count: 0)
+        let isInline = head >> 2 == NamespaceKey.Kind.inline.rawValue
+        switch NamespaceRecord.Tag(rawValue: unpacker.fixed())! {
+        case .attributes:
+            // The type and the mode precede the links.
+            _ = unpacker.fixed() as UInt8
+            _ = unpacker.number()
+            self = unpacker.number() == 0 ? .removedFile : .none
+        case .entry: self = name.first == UInt8(ascii: ".") && name.starts(with: HiddenName.prefix) ? .removedFile : .none
+        case .extent:
+            _ = unpacker.number()
+            self = .chunk(ChunkReference(id: ChunkID(words: unpacker.fixed()), length: unpacker.smallNumber()))
+        case .shortBytes: self = isInline ? .inline(bytes: unpacker.bytes().count) : .none
+        case .longBytes: self = isInline ? .inline(bytes: unpacker.attachment.count) : .none
+        case .link: self = .none
+        }
     }
 }

@@ -6,9 +6,9 @@ extension NamespaceTree {
     /// Only the node that prepares a clone calls this. Replicas receive the resulting tree, so their versions may differ.
     func withoutHiddenNames() -> NamespaceTree {
         var result: NamespaceTree = self
-        for (key, record) in records {
+        forEachRecordNearRemovedFiles { key, record in
             guard case .entry(_, let type) = record, type == .file, HiddenName.matches(key.name), let directory = inode(key.inodeID) else {
-                continue
+                return
             }
             // The directory keeps its modification time.
             let stamp: Stamp = Stamp(time: directory.modified, change: directory.changeID)

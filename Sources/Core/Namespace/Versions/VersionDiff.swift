@@ -23,7 +23,8 @@ extension NamespaceState {
     package func diff(from old: VersionID, to new: VersionID, limit: Int = .max) throws(NamespaceError) -> (
         changes: [TreeChange], truncated: Bool
     ) {
-        let all = TreeDiff(old: try tree(at: old), new: try tree(at: new)).changes()
+        var diff = TreeDiff(old: try tree(at: old), new: try tree(at: new), keeping: limit == .max ? limit : limit + 1)
+        let all = diff.finish()
         return (Array(all.prefix(limit)), all.count > limit)
     }
 }
@@ -39,9 +40,38 @@ extension NamespaceTree {
     }
 }
 
+/// The changes that come first in the order of their paths, in memory for twice as many.
+private struct FirstChanges {
+    let limit: Int
+    private var changes: [TreeChange] = []
+    /// Nothing after this change is among the first.
+    private var cutoff: TreeChange?
+
+    init(limit: Int) { self.limit = limit }
+
+    func admits(_ path: [UInt8]) -> Bool { cutoff?.path.lexicographicallyPrecedes(path) != true }
+
+    mutating func append(_ change: TreeChange) {
+        guard admits(change.path) else { return }
+        changes.append(change)
+        guard changes.count / 2 >= limit else { return }
+        changes = sorted()
+        cutoff = changes.last
+    }
+
+    func sorted() -> [TreeChange] {
+        let all = changes.sorted { $0.path == $1.path ? $0.kind.rawValue < $1.kind.rawValue : $0.path.lexicographicallyPrecedes($1.path) }
+        return Array(all.prefix(limit))
+    }
+}
+
+/// Names of inodes that only one tree has are reported as they are found. The lists hold the others, which may be renames.
 private struct TreeDiff {
     let old: NamespaceTree
     let new: NamespaceTree
+    private var changes: FirstChanges
+    /// Entries come directory by directory.
+    private var lastDirectory: (id: InodeID, isNew: Bool, path: [UInt8]?)?
     private var removed: [(name: EntryName, target: EntryTarget)] = []
     private var added: [(name: EntryName, target: EntryTarget)] = []
     /// Replaced under the same name.
@@ -49,9 +79,10 @@ private struct TreeDiff {
     /// Inodes of both trees with other attributes or content than before, ascending.
     private var edited: [InodeID] = []
 
-    init(old: NamespaceTree, new: NamespaceTree) {
+    init(old: NamespaceTree, new: NamespaceTree, keeping limit: Int) {
         self.old = old
         self.new = new
+        changes = FirstChanges(limit: limit)
         for difference in new.records.differences(from: old.records) { take(difference) }
     }
 
@@ -65,6 +96,8 @@ private struct TreeDiff {
             let name = EntryName(directory: id, name: difference.key.name)
             switch (difference.old.flatMap(EntryTarget.init(record:)), difference.new.flatMap(EntryTarget.init(record:))) {
             case (let a?, let b?): replaced.append((name, a, b))
+            case (let a?, nil) where new.inode(a.inode) == nil: report(.removed, name, a)
+            case (nil, let b?) where old.inode(b.inode) == nil: report(.added, name, b)
             case (let a?, nil): removed.append((name, a))
             case (nil, let b?): added.append((name, b))
             case (nil, nil): break
@@ -75,8 +108,18 @@ private struct TreeDiff {
         }
     }
 
-    func changes() -> [TreeChange] {
-        var changes: [TreeChange] = []
+    private mutating func report(_ kind: TreeChange.Kind, _ name: EntryName, _ target: EntryTarget) {
+        let isNew = kind == .added
+        let tree = isNew ? new : old
+        if lastDirectory?.id != name.directory || lastDirectory?.isNew != isNew {
+            lastDirectory = (name.directory, isNew, tree.path(of: name.directory))
+        }
+        // A path sorts after that of its directory.
+        if let directory = lastDirectory?.path, !changes.admits(directory) { return }
+        changes.append(make(kind, tree.path(of: name) ?? name.name, target))
+    }
+
+    mutating func finish() -> [TreeChange] {
         var goneNames: [UInt64: EntryName] = [:]
         for (name, target) in removed where goneNames[target.inode.rawValue] == nil { goneNames[target.inode.rawValue] = name }
         for (name, target, _) in replaced where goneNames[target.inode.rawValue] == nil { goneNames[target.inode.rawValue] = name }
@@ -102,9 +145,7 @@ private struct TreeDiff {
             guard let inode = new.inode(id), let path = new.path(of: id) else { continue }
             changes.append(make(.modified, path, EntryTarget(inode: id, type: inode.type)))
         }
-        return changes.sorted { a, b in
-            a.path == b.path ? a.kind.rawValue < b.kind.rawValue : a.path.lexicographicallyPrecedes(b.path)
-        }
+        return changes.sorted()
     }
 
     private func make(

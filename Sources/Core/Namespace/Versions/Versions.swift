@@ -263,8 +263,8 @@ extension NamespaceTree {
     /// Without inodes that are removed and only kept because they are open.
     func withoutOrphans() -> NamespaceTree {
         var copy = self
-        for (key, record) in records {
-            guard case .attributes(let inode) = record, key.inodeID != .root, inode.links == 0 else { continue }
+        forEachRecordNearRemovedFiles { key, record in
+            guard case .attributes(let inode) = record, key.inodeID != .root, inode.links == 0 else { return }
             copy.destroy(key.inodeID)
         }
         return copy
