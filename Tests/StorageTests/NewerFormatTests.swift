@@ -98,14 +98,14 @@ import Testing
         raise(&bytes, version: 8, sum: 44)
         try scratch.write(bytes, to: "5/10-2.snap")
         let path = scratch.path + "/5/10-2.snap"
-        let newer = StorageError.newerFormat(path: path, found: 99, supported: 1)
+        let newer = StorageError.newerFormat(path: path, found: 99, supported: 2)
         #expect(storageError { try FileInspection.run(path) { _ in } } == newer)
         #expect(storageError { _ = try store.list(info.group) } == newer)
         #expect(try scratch.bytes("5/10-2.snap") == bytes)
 
         bytes[11] ^= 0x40
         try scratch.write(bytes, to: "5/10-2.snap")
-        #expect(storageError { try FileInspection.run(path) { _ in } } != .newerFormat(path: path, found: 99 ^ 0x40, supported: 1))
+        #expect(storageError { try FileInspection.run(path) { _ in } } != .newerFormat(path: path, found: 99 ^ 0x40, supported: 2))
     }
 
     /// A repair says what it did, and what is left of the damage.

@@ -8,6 +8,7 @@ package struct InspectedPiece: Hashable, Sendable {
         case header([String])
         case record(LogRecord)
         case frame(PackEntry)
+        case page(PageSegment.Slot)
         /// A sealed pack's list of frames.
         case footer
         /// What follows was never finished, or is destroyed.
@@ -25,6 +26,7 @@ package enum FileInspection {
         case log
         case pack
         case snapshot
+        case pages
     }
 
     /// By the magic number. Throws `.corrupt` for a file that is none of ours.
@@ -36,7 +38,8 @@ package enum FileInspection {
         case LogSegmentHeader.magic: return .log
         case PackHeader.magic: return .pack
         case SnapshotFormat.magic: return .snapshot
-        default: throw .corrupt(path: path, offset: 0, what: "not a log segment, pack or snapshot")
+        case PageSegment.magic: return .pages
+        default: throw .corrupt(path: path, offset: 0, what: "not a log segment, pack, snapshot or page segment")
         }
     }
 
@@ -46,6 +49,7 @@ package enum FileInspection {
         case .log: try log(path, show)
         case .pack: try pack(path, show)
         case .snapshot: try snapshot(path, show)
+        case .pages: try pages(path, show)
         }
     }
 
@@ -99,8 +103,20 @@ package enum FileInspection {
         show(
             InspectedPiece(
                 offset: 0,
-                content: .header([
-                    "group \(info.group)", "index \(info.index)", "term \(info.term)", "\(info.length) bytes", "SHA-256 \(info.digest.hex)",
-                ])))
+                content: .header(
+                    [
+                        "group \(info.group)", "index \(info.index)", "term \(info.term)", "\(info.length) bytes",
+                        "SHA-256 \(info.digest.hex)",
+                    ] + (info.pagedSize == nil ? [] : ["manifest of pages"]))))
+    }
+
+    private static func pages(_ path: String, _ show: (InspectedPiece) -> Void) throws(StorageError) {
+        let file = try POSIXFileSystem().file(path, .read)
+        let segment = try PageSegment(file)
+        show(InspectedPiece(offset: 0, content: .header(["group \(segment.group)", "\(segment.slots.count) pages"])))
+        segment.verify(file) { slot, isIntact in
+            let content: InspectedPiece.Content = isIntact ? .page(slot) : .unsound("page \(slot.address.hex) does not match its address")
+            show(InspectedPiece(offset: slot.offset, content: content))
+        }
     }
 }

@@ -33,4 +33,12 @@ package enum StorageMutant: String, CaseIterable, Sendable {
     case claimNotRenewed = "claim-not-renewed"
     /// Encrypted packs are uploaded while their data key is only on the node's disk.
     case dataKeyNotPublished = "data-key-not-published"
+    /// A snapshot refers to pages that were not synced.
+    case pagesNotSynced = "pages-not-synced"
+    /// The name of a new page segment is not made durable.
+    case pageDirectoryNotSynced = "page-directory-not-synced"
+    /// The pages of the previous snapshot are freed before the log names the new one.
+    case pagesFreedEarly = "pages-freed-early"
+    /// Segments are deleted while a snapshot that needs them has yet to be loaded.
+    case pagesFreedWhileLoading = "pages-freed-while-loading"
 }

@@ -47,6 +47,7 @@ package struct InspectedRow: JSONEncodable {
             case .header(let words): ("header", words)
             case .frame(let entry):
                 ("chunk", [entry.id.hex, "\(entry.rawLength) bytes", "\(entry.storedLength) stored", "\(entry.codec)"])
+            case .page(let slot): ("page", [slot.address.hex, "\(slot.length) bytes"])
             case .footer: ("footer", [])
             case .unsound(let problem): ("unsound", [problem])
             case .record(let record): Self.record(record)

@@ -12,31 +12,37 @@ package struct SnapshotInfo: Hashable, Sendable {
     package let length: UInt64
     /// Of the whole content.
     package let digest: Digest
+    /// Set if the content is a manifest, whose trees are stored as pages: the records of its live tree, in units of 1,024.
+    package let pagedSize: UInt32?
+    /// The file's name within its group's folder.
+    package let name: String
 }
 
 /// A snapshot file: header, meta, content, trailer; numbers are big-endian.
 ///
-/// Header, 48 bytes: magic `ATOLSNAP` 8, version 4 (1), bytes of meta 4, group 8, index 8, term 8, zero 4,
+/// Header, 48 bytes: magic `ATOLSNAP` 8, version 4 (2 for a manifest, else 1), bytes of meta 4, group 8, index 8, term 8,
+/// `pagedSize` or zero 4,
 /// CRC-32C of the 44 bytes before and of meta 4. Then the meta bytes, then the content.
 /// Trailer, 56 bytes: length of the content 8, SHA-256 of the content 32, zero 4, CRC-32C of the trailer up to here 4,
 /// magic `ATOLSEND` 8.
 enum SnapshotFormat {
     static let magic: UInt64 = 0x4154_4F4C_534E_4150
     static let trailerMagic: UInt64 = 0x4154_4F4C_5345_4E44
-    static let version: UInt32 = 1
+    static let version: UInt32 = 2
     static let headerSize = 48
     static let trailerSize = 56
     static let maximumMeta = 1 << 20
 
-    static func header(group: GroupID, index: UInt64, term: UInt64, meta: [UInt8]) -> [UInt8] {
+    static func header(group: GroupID, index: UInt64, term: UInt64, meta: [UInt8], pagedSize: UInt32?) -> [UInt8] {
         var out = [UInt8](repeating: 0, count: headerSize)
         out.withUnsafeMutableBytes { out in
             out.put(magic, at: 0)
-            out.put(version, at: 8)
+            out.put(pagedSize == nil ? 1 : version, at: 8)
             out.put(UInt32(meta.count), at: 12)
             out.put(group.rawValue, at: 16)
             out.put(index, at: 24)
             out.put(term, at: 32)
+            out.put(pagedSize ?? 0, at: 40)
             let sum = CRC32C.checksum(UnsafeRawBufferPointer(out).part(0, 44))
             out.put(meta.withUnsafeBytes { CRC32C.update(sum, $0) }, at: 44)
         }
@@ -85,7 +91,8 @@ enum SnapshotFormat {
             return head.withUnsafeBytes { head in
                 SnapshotInfo(
                     group: GroupID(head.uint64(at: 16)), index: head.uint64(at: 24), term: head.uint64(at: 32), meta: meta,
-                    length: content, digest: trailer.digest(at: 8))
+                    length: content, digest: trailer.digest(at: 8), pagedSize: version == 2 ? head.uint32(at: 40) : nil,
+                    name: String(file.path.split(separator: "/").last ?? ""))
             }
         }
     }

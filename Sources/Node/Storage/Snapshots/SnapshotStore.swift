@@ -5,17 +5,22 @@ import Synchronization
 /// The snapshots of a node's groups: `GROUP/INDEX-TERM.snap` files (`SnapshotFormat`). A snapshot is written to a
 /// temporary file and gets its name when it is complete and durable, so what has a name is whole; what has
 /// none is removed at open. Not locked: the data directory is. Calls block.
+///
+/// The tree of an unfinished clone, `GROUP/DIGEST.seed`, has the same format.
 package final class SnapshotStore: Sendable {
+    package let pages: PageFiles
     private let directory: String
     private let system: any FileSystem
     /// Groups whose folder is known to outlive a loss of power: that it can be seen proves nothing, its maker may have failed
     /// or ended before the directory above was synced.
     private let durable = Mutex<Set<GroupID>>([])
 
-    package init(_ directory: String, system: any FileSystem = .posix) throws(StorageError) {
+    package init(_ directory: String, system: any FileSystem = .posix, mutant: StorageMutant? = nil) throws(StorageError) {
         self.directory = directory
         self.system = system
+        pages = PageFiles(in: directory, system: system, mutant: mutant)
         try system.makeDirectories(directory)
+        try pages.recover()
         for group in try groups() {
             let folder = folder(group)
             for name in try system.names(folder) where name.hasSuffix(".tmp") {
@@ -28,14 +33,13 @@ package final class SnapshotStore: Sendable {
     package init(reading directory: String) {
         self.directory = directory
         system = .posix
+        pages = PageFiles(in: directory, system: system, mutant: nil)
     }
 
     private func folder(_ group: GroupID) -> String { "\(directory)/\(group.rawValue)" }
 
     package func folder(of group: GroupID) -> String { folder(group) }
-    package func path(of info: SnapshotInfo) -> String { path(info.group, index: info.index, term: info.term) }
-
-    private func path(_ group: GroupID, index: UInt64, term: UInt64) -> String { "\(folder(group))/\(index)-\(term).snap" }
+    package func path(of info: SnapshotInfo) -> String { "\(folder(info.group))/\(info.name)" }
 
     /// The groups that have a folder.
     package func groups() throws(StorageError) -> [GroupID] {
@@ -43,10 +47,22 @@ package final class SnapshotStore: Sendable {
     }
 
     /// Begins a snapshot. One that was begun for the same index and term before, and not finished, is replaced.
-    package func begin(_ group: GroupID, index: UInt64, term: UInt64, meta: [UInt8] = []) throws(StorageError) -> SnapshotWriter {
+    package func begin(_ group: GroupID, index: UInt64, term: UInt64, meta: [UInt8] = [], pagedSize: UInt32? = nil) throws(StorageError)
+        -> SnapshotWriter
+    {
         guard meta.count <= SnapshotFormat.maximumMeta else {
             throw .tooLarge(what: "snapshot metadata", size: meta.count, limit: SnapshotFormat.maximumMeta)
         }
+        let header = SnapshotFormat.header(group: group, index: index, term: term, meta: meta, pagedSize: pagedSize)
+        return try begin("\(index)-\(term).snap", of: group, header: header)
+    }
+
+    package func beginSeed(_ digest: Digest, of group: GroupID, pagedSize: UInt32) throws(StorageError) -> SnapshotWriter {
+        try begin(
+            "\(digest.hex).seed", of: group, header: SnapshotFormat.header(group: group, index: 0, term: 0, meta: [], pagedSize: pagedSize))
+    }
+
+    private func begin(_ name: String, of group: GroupID, header: [UInt8]) throws(StorageError) -> SnapshotWriter {
         // The directory itself is there since the store was opened. Where it has gone it is not made anew: a snapshot in
         // another place than the log that is cut behind it would be lost.
         let isThere = system.exists(folder(group))
@@ -55,14 +71,34 @@ package final class SnapshotStore: Sendable {
             try system.syncDirectory(directory)
             _ = durable.withLock { $0.insert(group) }
         }
-        let target = path(group, index: index, term: term)
+        let target = "\(folder(group))/\(name)"
         let temporary = target + ".tmp"
         try system.remove(temporary)
         let file = try system.file(temporary, .create)
-        return try SnapshotWriter(
-            file: file, folder: folder(group), target: target,
-            header: SnapshotFormat.header(group: group, index: index, term: term, meta: meta), system: system)
+        return try SnapshotWriter(file: file, folder: folder(group), target: target, header: header, system: system)
     }
+
+    private func seedPaths(_ group: GroupID) throws(StorageError) -> [String] {
+        guard system.exists(folder(group)) else { return [] }
+        return try system.names(folder(group)).filter { $0.hasSuffix(".seed") }.map { "\(folder(group))/\($0)" }
+    }
+
+    /// Makes the names durable first, because the log may come to depend on them. Throws `.corrupt` if a seed is.
+    package func seeds(_ group: GroupID) throws(StorageError) -> [SnapshotInfo] {
+        let paths = try seedPaths(group)
+        if !paths.isEmpty { try system.syncDirectory(folder(group)) }
+        return try paths.map { path throws(StorageError) in try SnapshotFormat.info(try system.file(path, .read)) }
+    }
+
+    /// Durable on return. With `keepsFiles`, it only renames them so that they are never read.
+    package func deleteSeeds(_ group: GroupID, keepsFiles: Bool = false) throws(StorageError) {
+        for path in try seedPaths(group) {
+            if keepsFiles { try system.rename(path, to: path + ".damaged") } else { try system.remove(path) }
+        }
+        if system.exists(folder(group)) { try system.syncDirectory(folder(group)) }
+    }
+
+    package func hasSeeds(_ group: GroupID) throws(StorageError) -> Bool { try !seedPaths(group).isEmpty }
 
     /// The snapshots of a group, rising by index; those whose header or trailer is destroyed are left out.
     package func list(_ group: GroupID) throws(StorageError) -> [SnapshotInfo] {
@@ -111,7 +147,7 @@ package final class SnapshotStore: Sendable {
     /// Up to `count` bytes of the content from `offset` on; empty at its end.
     package func read(_ info: SnapshotInfo, at offset: UInt64, count: Int) throws(StorageError) -> [UInt8] {
         guard offset < info.length, count > 0 else { return [] }
-        let file = try system.file(path(info.group, index: info.index, term: info.term), .read)
+        let file = try system.file(path(of: info), .read)
         let start = UInt64(SnapshotFormat.headerSize + info.meta.count) + offset
         return try file.read(at: start, count: Int(min(UInt64(count), info.length - offset)))
     }
@@ -128,7 +164,7 @@ package final class SnapshotStore: Sendable {
 
     func destroyed(_ info: SnapshotInfo) -> StorageError {
         .corrupt(
-            path: path(info.group, index: info.index, term: info.term), offset: UInt64(SnapshotFormat.headerSize + info.meta.count),
+            path: path(of: info), offset: UInt64(SnapshotFormat.headerSize + info.meta.count),
             what: "the snapshot's content does not match its digest")
     }
 
@@ -174,6 +210,9 @@ package final class SnapshotWriter: @unchecked Sendable {
     }
 
     deinit { abort() }
+
+    /// As `SnapshotInfo.name`.
+    package var name: String { String(target.dropFirst(folder.count + 1)) }
 
     package func write(_ bytes: [UInt8]) throws(StorageError) {
         guard !isOver else { throw .closed(path: file.path) }

@@ -6,9 +6,9 @@ import Diagnostics
 struct Inspect: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "inspect",
-        abstract: "Show the records in a log segment, pack or Raft snapshot.",
+        abstract: "Show the records in a log segment, pack, Raft snapshot or page segment.",
         discussion: "Read-only; safe to use on the files of a running node.")
-    @Argument(help: "A .wal, .pack or .snap file.") var file: String
+    @Argument(help: "A .wal, .pack, .snap, .seed or .pages file.") var file: String
     @OptionGroup var output: OutputOptions
 
     func run() async throws {
