@@ -164,7 +164,7 @@ let package = Package(
 
         module(.node, "NodeAPI", ["Primitives", "FileAPI", "APISchema", "FileService", "Catalog", nioCore]),
         core(.node, "Storage", ["COpenSSL", "CSQLite", "CZstd", "CLinux", "Primitives", "Chunks", "Encryption", "APISchema"]),
-        core(.node, "ReplicaStorage", ["Primitives", "Consensus", "NodeCore", "Storage"]),
+        core(.node, "ReplicaStorage", ["Primitives", "Consensus", "Namespace", "NodeCore", "Storage"]),
         module(.node, "Transport", ["COpenSSL", "Primitives", "Framing", logging, nioCore, nioPosix, nioSSL, nioTLS]),
         module(
             .node, "NodeRuntime",
@@ -220,7 +220,10 @@ let package = Package(
             ]),
         core(
             .lab, "StorageSimulation",
-            ["CSQLite", "Primitives", "Chunks", "Encryption", "Consensus", "NodeCore", "Storage", "ReplicaStorage", "Simulation"]),
+            [
+                "CSQLite", "Primitives", "Chunks", "Encryption", "Consensus", "Namespace", "NodeCore", "Storage", "ReplicaStorage",
+                "Simulation",
+            ]),
 
         tool("Console", ["CLinux", "Primitives", "FileAPI", "APISchema", "FileService"]),
         module(.tools, "PacketRouter", ["CLinux", "Primitives", "Transport", heap]),
@@ -327,7 +330,10 @@ let package = Package(
         tests("Transport", ["Primitives", "Framing", logging, nioCore, nioPosix, nioSSL]),
         tests(
             "NodeRuntime",
-            ["Primitives", "Chunks", "Consensus", "FileServer", "NodeCore", "NodeAPI", "Storage", "Transport", logging, nioCore, nioPosix]),
+            [
+                "Primitives", "Chunks", "Consensus", "FileServer", "Namespace", "NodeCore", "NodeAPI", "Storage", "ReplicaStorage",
+                "Transport", logging, nioCore, nioPosix,
+            ]),
         tests("AtollClient", ["Primitives", "FileAPI", "APISchema", "APIClient", nioCore, nioHTTP1, nioPosix]),
         tests("FUSEMount", ["Primitives", "FileAPI", "FileService", "FileTrace", nioCore]),
         tests(
@@ -350,7 +356,10 @@ let package = Package(
         tests("Comparison", ["Primitives", "FileAPI", "FileService", "FileTrace", "Workloads", "Reports", "Simulation", nioCore]),
         tests(
             "StorageSimulation",
-            ["Primitives", "Chunks", "Consensus", "NodeCore", "Storage", "ReplicaStorage", "Workloads", "Simulation", "Comparison"]),
+            [
+                "Primitives", "Chunks", "Consensus", "Namespace", "NodeCore", "Storage", "ReplicaStorage", "Workloads", "Simulation",
+                "Comparison",
+            ]),
         tests("CSIDriver", ["Primitives", "APISchema"]),
         tests("PacketRouter", ["Primitives", "Transport"]),
         .testTarget(

@@ -103,13 +103,23 @@ extension TestCluster {
                 post(.snapshotSaved(group, metadata, ok: true), to: node, after: .milliseconds(5))
             case .sendSnapshot(let group, let to, _):
                 let target = index(of: to)
-                guard let saved = host.disk.groups[group]?.snapshot, !cut(node, target), hosts[target].isUp else {
+                guard let saved = host.disk.groups[group]?.snapshot, !cut(node, target), hosts[target].isUp,
+                    !hosts[target].state.isLoading(group)
+                else {
                     post(.snapshotSent(group, to: to, ok: false), to: node, after: .milliseconds(5))
                     continue
                 }
                 hosts[target].disk.save(group, saved.metadata, saved.machine)
                 post(.snapshotReceived(group, saved.metadata, saved.machine), to: target, after: delay(node, target))
                 post(.snapshotSent(group, to: to, ok: true), to: node, after: delay(node, target) * 2)
+            case .saveSeed(let group, let seed, let token):
+                let failure = refusesSeeds(node) ? "no space" : nil
+                if failure == nil { host.disk.save(seed: seed, of: group) }
+                post(.seedSaved(group, token, failure: failure), to: node, after: .milliseconds(5))
+            case .sendSeed(let group, let to, let seed):
+                let target = index(of: to)
+                guard !cut(node, target), !losesSeeds(target), hosts[target].isUp else { continue }
+                post(.seedReceived(group, seed), to: target, after: delay(node, target))
             case .stageWrite(let stage, let offset, let buffer, _, let token):
                 host.stages[stage, default: []].append((offset, host.buffers[buffer]!))
                 post(.stageWritten(token, ok: true, reason: ""), to: node, after: .microseconds(100))

@@ -113,6 +113,9 @@ final class TestCluster {
     var stalled: [(node: Int, event: Event)] = []
     /// Nodes that no content comes to, though everything else does.
     var isStarved: (Int) -> Bool = { _ in false }
+    /// Nodes that no seed reaches, and nodes that cannot store one.
+    var losesSeeds: (Int) -> Bool = { _ in false }
+    var refusesSeeds: (Int) -> Bool = { _ in false }
     /// Time that a node takes to answer a fetch, beside the way.
     var slowness: (Int) -> Duration = { _ in .zero }
     /// Time that a node's disk takes to sync its log, and to store what was written.

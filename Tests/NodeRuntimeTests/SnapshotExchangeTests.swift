@@ -5,6 +5,7 @@ import NIOCore
 import NIOPosix
 import NodeCore
 import Primitives
+import ReplicaStorage
 import Storage
 import Synchronization
 import Testing
@@ -23,7 +24,7 @@ import Transport
     private final class Desk: Sendable {
         let folder = NSTemporaryDirectory() + "atoll-snapshots-\(UUID().uuidString)"
         let log: WriteAheadLog
-        let store: SnapshotStore
+        let store: ReplicaSnapshots
         let exchange: SnapshotExchange
         private let sink = Sink()
         private let news = DispatchSemaphore(value: 0)
@@ -49,9 +50,9 @@ import Transport
             try? FileManager.default.removeItem(atPath: folder)
         }
 
-        static func open(_ folder: String) throws -> (opened: (WriteAheadLog, SnapshotStore), groups: [RecoveredGroup]) {
+        static func open(_ folder: String) throws -> (opened: (WriteAheadLog, ReplicaSnapshots), groups: [RecoveredGroup]) {
             let identity = StorageIdentity(cluster: ClusterID(high: 1, low: 2), node: NodeID(1))
-            let store = try SnapshotStore(folder + "/snapshots")
+            let store = try ReplicaSnapshots(folder + "/snapshots")
             let (log, groups) = try WriteAheadLog.open(folder + "/log", identity: identity)
             return ((log, store), groups)
         }
@@ -67,7 +68,7 @@ import Transport
             log.close()
             let (opened, groups) = try Self.open(folder)
             defer { opened.0.close() }
-            return (groups.first { $0.group == group }, try opened.1.latest(group))
+            return (groups.first { $0.group == group }, try opened.1.files.latest(group))
         }
     }
 

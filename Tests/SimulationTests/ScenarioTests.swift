@@ -46,7 +46,7 @@ import Workloads
         "rolling-upgrade", "poisoned-upgrade", "wire-mismatch", "power-failures", "core-goes-on", "join-and-leave", "replica-moves",
         "rolling-partitions", "slow-disk", "slow-node", "flapping-link", "home-region-cut-off", "shared-names", "collection", "vouching",
         "surplus-copies", "leaderless-listing", "slow-survivors", "gossip-15", "gossip-lan-15", "gossip-starved-15", "gossip-100",
-        "clone-corruption",
+        "clone-corruption", "large-trees",
     ])
     func theyHold(name: String) throws {
         let text = try String(contentsOf: Self.folder.appendingPathComponent("\(name).yaml"), encoding: .utf8)

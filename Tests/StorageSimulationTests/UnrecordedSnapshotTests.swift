@@ -13,17 +13,17 @@ import Testing
     @Test func aNodeStartsFromTheSnapshotThatItsLogNames() throws {
         let group = GroupID.catalog
         let disk = SimulatedFileSystem(seed: 1)
-        let store = try SnapshotStore("/data/snapshots", system: disk)
+        let store = try ReplicaSnapshots("/data/snapshots", system: disk)
         var recovered = RecoveredGroup(group: group)
         for index in [16, 24] as [UInt64] {
             let metadata = SnapshotMetadata(index: index, term: 1, configuration: .empty)
             // The log hears of the first alone.
-            let isRecorded = try ReplicaStorage.save(group, metadata, GroupMachine(), in: store) { () throws(StorageError) in index == 16 }
+            let isRecorded = try store.save(group, metadata, GroupMachine()) { () throws(StorageError) in index == 16 } != nil
             #expect(isRecorded == (index == 16))
             if isRecorded { (recovered.snapshot, recovered.compactedIndex, recovered.compactedTerm) = (metadata.xdrBytes, index, 1) }
         }
         let restored = try ReplicaStorage.restore([recovered], store)
         #expect(restored.groups.first?.1.snapshot?.index == 16)
-        #expect(try store.list(group).map(\.index) == [16, 24])
+        #expect(try store.files.list(group).map(\.index) == [16, 24])
     }
 }

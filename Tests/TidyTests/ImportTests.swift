@@ -24,7 +24,7 @@ import Testing
         "NodeCore": ["Primitives", "FileAPI", "Catalog", "Consensus", "Namespace", "FileServer", "Membership", "Placement"],
         "NodeAPI": ["Primitives", "FileAPI", "APISchema", "FileService", "Catalog"],
         "Storage": ["COpenSSL", "CSQLite", "CZstd", "CLinux", "Primitives", "Chunks", "Encryption", "APISchema"],
-        "ReplicaStorage": ["Primitives", "Consensus", "NodeCore", "Storage"],
+        "ReplicaStorage": ["Primitives", "Consensus", "Namespace", "NodeCore", "Storage"],
         "Transport": ["COpenSSL", "Primitives", "Framing"],
         "NodeRuntime": [
             "Primitives", "Chunks", "FileAPI", "APISchema", "FileService", "Catalog", "Consensus", "Namespace", "FileServer", "Membership",
@@ -55,7 +55,8 @@ import Testing
             "BuiltinAssets",
         ],
         "StorageSimulation": [
-            "CSQLite", "Primitives", "Chunks", "Encryption", "Consensus", "NodeCore", "Storage", "ReplicaStorage", "Simulation",
+            "CSQLite", "Primitives", "Chunks", "Encryption", "Consensus", "Namespace", "NodeCore", "Storage", "ReplicaStorage",
+            "Simulation",
         ],
         "Console": ["CLinux", "Primitives", "FileAPI", "APISchema", "FileService"],
         "PacketRouter": ["CLinux", "Primitives", "Transport"],

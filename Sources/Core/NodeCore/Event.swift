@@ -31,6 +31,8 @@ package enum Event: Sendable {
     // Gossip.
     /// This node's disk, measured now and then: its size, and what content may still take.
     case disk(capacity: UInt64, free: UInt64)
+    /// This node's share of the memory that is still free, measured every second. Without it, only `NodeSettings.fileLimit` applies.
+    case memory(spareBytes: UInt64)
     /// Compares the replicas of every group that this node leads.
     case checkReplicas
     /// Replaces a diverged replica with an empty one, unless `NodeState.refusalToRebuild` objects.
@@ -49,11 +51,16 @@ package enum Event: Sendable {
     case timer(TimerKey, generation: UInt64)
     case logDurable(token: UInt64)
     case logFailed(token: UInt64, reason: String)
-    /// `bytes` is the size of its content; 0 if unknown.
+    /// `bytes` is about what the next snapshot would write; 0 if unknown.
     indirect case snapshotSaved(GroupID, SnapshotMetadata, ok: Bool, bytes: UInt64 = 0)
     /// A snapshot that the leader streamed is complete, durable and decoded.
     indirect case snapshotReceived(GroupID, SnapshotMetadata, GroupMachine)
     case snapshotSent(GroupID, to: NodeID, ok: Bool)
+    /// The state of groups that `Restored.loading` has announced.
+    indirect case loaded(NodeState.Restored)
+    /// A peer has sent a seed. It is in memory only.
+    indirect case seedReceived(GroupID, GroupMachine)
+    indirect case seedSaved(GroupID, WaitToken, failure: String?)
     case stageWritten(WaitToken, ok: Bool, reason: String)
     indirect case stageStored(WaitToken, StoredContent)
     indirect case stageFailed(WaitToken, FileFailure)

@@ -24,10 +24,15 @@ package struct NodeState {
     var checker = ReplicaChecker()
 
     /// The state that was on disk when the node started.
-    package struct Restored {
+    package struct Restored: Sendable {
         package var groups: [(GroupID, RaftRestored, GroupMachine?)]
+        package var seeds: [(GroupID, GroupMachine)] = []
+        /// The groups that follow later, each in an `Event.loaded`.
+        package var loading: [GroupID] = []
         package var fenced: [NodeID] = []
         package init(groups: [(GroupID, RaftRestored, GroupMachine?)] = []) { self.groups = groups }
+
+        package func seeds(of group: GroupID) -> [GroupMachine] { seeds.filter { $0.0 == group }.map { $0.1 } }
     }
 
     package init(
@@ -38,7 +43,7 @@ package struct NodeState {
         mover = ContentMover(settings)
         maintenance = ChunkMaintenance(settings)
         admission.fence(restored.fenced)
-        for (id, log, machine) in restored.groups { node.groups.restore(id, log, machine) }
+        node.groups.restore(restored)
     }
 
     /// The host sets the wall clock periodically, because it may be stepped.
@@ -70,6 +75,7 @@ package struct NodeState {
         node.counters.events += 1
         guard !admission.isJoining else {
             followConnection(event)
+            if case .loaded(let restored) = event { node.groups.restore(restored) }
             admission.whileJoining(event, &node)
             if !admission.isJoining { begin() }
             if case .timer(.housekeeping, _) = event { node.emit(.startTimer(.housekeeping, generation: 0, at: now + .seconds(1))) }
@@ -111,6 +117,10 @@ package struct NodeState {
             handOver()
         case .timer(let key, let generation): timer(key, generation)
         case .logDurable, .logFailed, .snapshotSaved, .snapshotReceived, .snapshotSent: groupCompletion(event)
+        case .loaded(let restored): startLoadedGroups(restored)
+        case .seedReceived(let group, let seed): SeedExchange.receive(seed, for: group, &node)
+        case .seedSaved(let group, let token, let failure): SeedExchange.saved(token, of: group, failure: failure, &node)
+        case .memory(let spare): node.memory.measured(spareBytes: spare)
         case .stageWritten(let token, let ok, let reason):
             node.resolve(token, ok ? .done : .failed(FileFailure(.ioError, operation: "write", object: "stage", cause: reason)))
         case .stageStored(let token, let content):

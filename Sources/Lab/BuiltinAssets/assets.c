@@ -127,6 +127,9 @@ static const atoll_builtin assets[] = {
     {"scenarios", "join-and-leave", (const unsigned char[]){
 #embed "../../../simulations/scenarios/join-and-leave.yaml"
     , 0}},
+    {"scenarios", "large-trees", (const unsigned char[]){
+#embed "../../../simulations/scenarios/large-trees.yaml"
+    , 0}},
     {"scenarios", "late-requests", (const unsigned char[]){
 #embed "../../../simulations/scenarios/late-requests.yaml"
     , 0}},

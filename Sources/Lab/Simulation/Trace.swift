@@ -80,6 +80,10 @@ extension Event {
         case .diskMeasured: 45
         case .checkReplicas: 46
         case .rebuildReplica: 47
+        case .loaded: 48
+        case .seedReceived: 49
+        case .seedSaved: 50
+        case .memory: 51
         }
     }
 
@@ -94,6 +98,8 @@ extension Event {
         case .syncRequest(_, let payload): "sync from \(payload.sender)"
         case .syncReply(_, let payload): "sync reply from \(payload.sender)"
         case .snapshotReceived(let group, let metadata, _): "snapshot of \(group) received: \(metadata)"
+        case .loaded(let restored): "loaded \(restored.groups.map { $0.0 })"
+        case .seedReceived(let group, let seed): "seed \(seed.digest) of \(group) received"
         default: "\(self)".shortened
         }
     }

@@ -1,4 +1,5 @@
 package import Consensus
+import Namespace
 package import NodeCore
 package import Primitives
 import ReplicaStorage
@@ -88,16 +89,37 @@ extension NodeStorage {
     /// The log has forgotten the group; its snapshots go. Not before: see the live `SnapshotExchange.delete`.
     private func left(_ group: GroupID) {
         try? snapshots?.deleteAll(group)
+        try? snapshots?.collect()
         if let place = leaving.firstIndex(of: group) { leaving.remove(at: place) }
     }
 
     // MARK: Snapshots
 
     package func snapshot(of group: GroupID) -> (SnapshotMetadata, GroupMachine)? {
-        guard let snapshots, let info = (try? snapshots.latest(group)) ?? nil, let metadata = try? SnapshotMetadata(xdr: info.meta),
-            let machine = try? GroupMachine(snapshot: try snapshots.load(info), group: group)
+        guard let snapshots, let (info, roots) = (try? snapshots.latest(group)) ?? nil,
+            let metadata = try? SnapshotMetadata(xdr: info.meta),
+            let content = try? snapshots.files.load(info)
         else { return nil }
-        return (metadata, machine)
+        guard info.pagedSize != nil else { return (try? GroupMachine(snapshot: content, group: group)).map { (metadata, $0) } }
+        return (metadata, Self.transfer(PageSender(manifest: content, roots: roots), of: group, to: snapshots, pieceBytes: 1 << 20))
+    }
+
+    package func transfer(_ machine: GroupMachine, of group: GroupID) -> GroupMachine {
+        snapshots.map { Self.transfer(PageSender(machine), of: group, to: $0, pieceBytes: 64 << chance.below(10)) } ?? machine
+    }
+
+    /// Nothing is lost or corrupted on the way, so a failure is a bug.
+    static func transfer(_ sender: PageSender, of group: GroupID, to snapshots: ReplicaSnapshots, pieceBytes: Int) -> GroupMachine {
+        var (sender, receiver) = (sender, PageReceiver())
+        do {
+            while !receiver.isComplete {
+                let piece = sender.nextPiece(limit: pieceBytes)
+                precondition(!piece.isEmpty, "a transfer of pages has stalled")
+                let isAccepted = sender.accept(try receiver.accept(piece, find: snapshots.page))
+                precondition(isAccepted, "the receiver has answered what was not offered")
+            }
+            return try receiver.finish(group: group)
+        } catch { preconditionFailure("a transfer of pages has failed: \(error)") }
     }
 
     /// Tells the log of a snapshot whose file is there; false where the group has left this node.

@@ -30,11 +30,13 @@ extension NodeStorage {
         return RottenPlace(path: place.path, offset: UInt64(64 + chance.below(place.end - 64)))
     }
 
-    /// Of the newest one of a group.
+    /// Of the newest one of a group, or of a page segment.
     private func snapshotPlace() -> RottenPlace? {
         let folder = "/node/snapshots"
         let newest = ((try? disk.names(folder)) ?? []).compactMap { group in
-            ((try? disk.names("\(folder)/\(group)")) ?? []).last { $0.hasSuffix(".snap") }.map { "\(folder)/\(group)/\($0)" }
+            ((try? disk.names("\(folder)/\(group)")) ?? []).last { $0.hasSuffix(".snap") || $0.hasSuffix(".pages") }.map {
+                "\(folder)/\(group)/\($0)"
+            }
         }
         guard !newest.isEmpty else { return nil }
         let path = newest[chance.below(newest.count)]

@@ -26,11 +26,11 @@ extension NodeStorage {
                 try put(batch, areCopies: areCopies)
                 return WorldWorkResult(isDone: true)
             case .snapshot(let group, let metadata, let machine, isReceived: false):
-                guard let snapshots else { return WorldWorkResult(isDone: false) }
-                let isSaved = try ReplicaStorage.save(group, metadata, machine, in: snapshots) { () throws(StorageError) in
-                    try record(group, metadata)
-                }
-                return WorldWorkResult(isDone: isSaved)
+                return WorldWorkResult(isDone: try save(group, metadata, machine))
+            case .seed(let group, let seed):
+                guard let snapshots, !leaving.contains(group) else { return WorldWorkResult(isDone: false) }
+                try snapshots.saveSeed(seed, of: group)
+                return WorldWorkResult(isDone: true)
             case .snapshot(let group, let metadata, let machine, isReceived: true): return try receive(group, metadata, machine)
             }
         } catch {
@@ -38,13 +38,22 @@ extension NodeStorage {
         }
     }
 
+    private func save(_ group: GroupID, _ metadata: SnapshotMetadata, _ machine: GroupMachine) throws(StorageError) -> Bool {
+        defer { try? snapshots?.collect() }
+        return try snapshots?.save(group, metadata, machine) { () throws(StorageError) in try record(group, metadata) } != nil
+    }
+
     /// As the live `SnapshotExchange` takes one up: what is handed on is what the disk has.
     private func receive(_ group: GroupID, _ metadata: SnapshotMetadata, _ machine: GroupMachine) throws -> WorldWorkResult {
         guard let snapshots, !leaving.contains(group) else { return WorldWorkResult(isDone: false) }
-        let writer = try snapshots.begin(group, index: metadata.index, term: metadata.term, meta: metadata.xdrBytes)
+        if machine.isPaged {
+            let assembled = transfer(machine, of: group)
+            return try save(group, metadata, assembled) ? WorldWorkResult(isDone: true, machine: assembled) : WorldWorkResult(isDone: false)
+        }
+        let writer = try snapshots.files.begin(group, index: metadata.index, term: metadata.term, meta: metadata.xdrBytes)
         try machine.encodeSnapshot { try writer.write($0) }
         let info = try writer.finish()
-        let read = try GroupMachine(snapshot: try snapshots.load(info), group: group)
+        let read = try GroupMachine(snapshot: try snapshots.files.load(info), group: group)
         guard try record(group, metadata) else { return WorldWorkResult(isDone: false) }
         return WorldWorkResult(isDone: true, machine: read)
     }
@@ -148,6 +157,7 @@ extension WorldWork {
         case (.chunks(let a, let fromA), .chunks(let b, let fromB)): fromA == fromB && a.map(\.id) == b.map(\.id)
         case (.snapshot(let a, let first, _, let isA), .snapshot(let b, let second, _, let isB)):
             a == b && isA == isB && first.index == second.index && first.term == second.term
+        case (.seed(let a, let first), .seed(let b, let second)): a == b && first.digest == second.digest
         default: false
         }
     }

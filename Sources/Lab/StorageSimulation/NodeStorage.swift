@@ -19,7 +19,7 @@ package final class NodeStorage: WorldStorage {
 
     // Of the process that runs.
     private(set) var log: WriteAheadLog?
-    private(set) var snapshots: SnapshotStore?
+    private(set) var snapshots: ReplicaSnapshots?
     private(set) var chunks: ChunkStore?
     var writes = LogWrites()
     var underWay: [WorldWork] = []
@@ -102,11 +102,12 @@ package final class NodeStorage: WorldStorage {
         // In the order of the live node.
         let chunks = try ChunkStore(Self.root + "/chunks", options: chunkOptions, system: disk)
         self.chunks = chunks
-        let snapshots = try SnapshotStore(Self.root + "/snapshots", system: disk)
+        let snapshots = try ReplicaSnapshots(Self.root + "/snapshots", system: disk, segmentBytes: 16 << 10, mutant: logOptions.mutant)
         let (log, recovered) = try WriteAheadLog.open(
             Self.root + "/log", identity: identity, options: logOptions, system: disk, hasThread: false)
         self.log = log
         self.snapshots = snapshots
+        try snapshots.beginLoading(recovered)
         return try ReplicaStorage.restore(recovered, snapshots)
     }
 

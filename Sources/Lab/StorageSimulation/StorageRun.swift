@@ -2,7 +2,7 @@ import Primitives
 package import Simulation
 package import Storage
 
-/// The storage's own code (`WriteAheadLog`, `ChunkStore`) on a simulated disk, driven by random operations with crashes
+/// The storage's own code (`WriteAheadLog`, `ChunkStore`, `ReplicaSnapshots`) on a simulated disk, driven by random operations with crashes
 /// at any call, full disks, syncs that fail and decay, against plain models. One seed, one run.
 package enum StorageRun {
     package static func run(seed: UInt64, mutant: StorageMutant? = nil, sink: ((String) -> Void)? = nil) -> StorageRunResult {
@@ -13,6 +13,8 @@ package enum StorageRun {
         packs.run(&record)
         var bucket = BucketRun(seed: seed, mutant: mutant)
         bucket.run(&record)
+        var pages = PageRun(seed: seed, mutant: mutant, onCall: sink)
+        pages.run(&record)
         return StorageRunResult(
             seed: seed, traceHash: record.hash, violations: record.violations, operations: record.operations, calls: record.calls,
             crashes: record.crashes, kills: record.kills, refusals: record.refusals)

@@ -121,6 +121,8 @@ package struct NodeStatus: Sendable {
     package var supportedFeatureLevel = FeatureLevel.newest
     package var certificateExpiry: CertificateExpiry?
     package var isDiskStalled = false
+    /// Whether large replicas are still being read from the disk.
+    package var isLoading = false
     /// The nodes whose disks are slow; possibly this one.
     package var slowNodes: [NodeID] = []
     /// Collected with any `Detail`.

@@ -71,6 +71,8 @@ final class EffectInterpreter: Sendable {
         case .persist(let token, let writes): persist(token, writes)
         case .saveSnapshot(let group, let metadata, let machine): snapshots.save(group, metadata, machine)
         case .sendSnapshot(let group, let to, let metadata): snapshots.send(group, to: to, metadata)
+        case .saveSeed(let group, let seed, let token): snapshots.saveSeed(seed, of: group, token: token)
+        case .sendSeed(let group, let to, let seed): snapshots.sendSeed(seed, of: group, to: to)
         case .removeGroup(let group, let state):
             // In order with Raft's writes: the group may come back, and what it writes then must not be lost.
             snapshots.end(group)
@@ -216,7 +218,7 @@ final class EffectInterpreter: Sendable {
                 metadata: [
                     "count": "\(count)", "names": "\(names.joined(separator: ", "))", "hint": "free some space or enlarge the disk",
                 ])
-        case .spaceNeeded: _ = data.collector.start(data, log: log.log)
+        case .spaceNeeded: _ = data.collector.start(data, log: log.log, snapshots: snapshots)
         case .joined(let node): logger.notice("joined the cluster", metadata: ["as": "\(node)"])
         case .joinDelayed(let why): logger.notice("waiting to join the cluster", metadata: ["reason": "\(why)"])
         case .handedOver: onHandedOver()

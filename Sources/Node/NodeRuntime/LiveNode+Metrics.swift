@@ -2,6 +2,7 @@ import Catalog
 import NodeAPI
 import NodeCore
 import Primitives
+import ReplicaStorage
 import Storage
 import Synchronization
 import Transport
@@ -31,6 +32,10 @@ extension LiveNode {
         let (files, fileLimit) = await loop.read { ($0.fileCount, $0.settings.fileLimit) }
         out.append(gauge("files", "Files and directories in this node's replicas and sessions.", files))
         out.append(gauge("files_limit", "The value of atoll_files at which the node refuses to create more; 0 for no limit.", fileLimit))
+        if let spare = memory.spareBytes { out.append(gauge("memory_spare_bytes", "This node's share of the free memory.", spare)) }
+        let pages = snapshots.snapshots.usage
+        out.append(gauge("page_segment_bytes", "Bytes of the metadata pages on the disk.", pages.bytes))
+        out.append(gauge("page_live_bytes", "Bytes of the metadata pages that a snapshot refers to.", pages.liveBytes))
         if let value = sample.value { out += storage(value) + value.bucket }
         out += process() + tcp()
         out += await loop.read { $0.health }.metrics

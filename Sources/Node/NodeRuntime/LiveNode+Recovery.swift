@@ -14,6 +14,8 @@ extension LiveNode {
             FileFailure(code, operation: "recover", object: config.node.name, cause: cause)
         }
         guard let step = try? RecoveryStep(xdr: encoded) else { throw failure(.invalid, "the request cannot be decoded") }
+        // The report would lack replicas, and the recovery could discard the newest one.
+        guard await !loop.read({ $0.isLoading }) else { throw failure(.unavailable, "it is still loading its replicas; try again") }
         if case .fence(let nodes) = step {
             guard !nodes.contains(NodeID(config.node.id)) else { throw failure(.invalid, "a node cannot declare itself lost") }
             let problem: String? = await withCheckedContinuation { continuation in

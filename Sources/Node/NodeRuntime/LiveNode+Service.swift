@@ -245,6 +245,7 @@ extension LiveNode: NodeService {
         status.featureLevel = view.featureLevel
         status.certificateExpiry = certificates.expiry
         status.isDiskStalled = watchdog.isStalled
+        status.isLoading = await loop.read { $0.isLoading }
         status.slowNodes = slowNodes
         if detail != nil {
             (status.outages, status.content, status.partialFaults) = await loop.read { ($0.outages, $0.contentAtRisk, $0.partialFaults) }

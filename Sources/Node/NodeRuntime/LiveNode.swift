@@ -35,6 +35,8 @@ package final class LiveNode: Sendable {
     package let shaper: LinkShaper
     let data: DataPlane
     let log: WriteAheadLog
+    let snapshots: SnapshotExchange
+    let memory: MemoryMeter
     let directory: DataDirectory
     let waiters = RequestWaiters()
     let latencies = OperationLatencies()
@@ -92,6 +94,8 @@ package final class LiveNode: Sendable {
         gossip = parts.gossip
         shaper = parts.shaper
         log = parts.log
+        snapshots = parts.snapshots
+        memory = parts.memory
         directory = parts.directory
         loop = parts.loop
         data = parts.data
@@ -110,7 +114,7 @@ package final class LiveNode: Sendable {
             logger.error("cannot write the audit log", metadata: ["cause": "\(cause)", "event": "\(line)"])
         }
         maintenance = Maintenance(
-            store: parts.data.store, scrubBytesPerSecond: config.limits.scrubBytesPerSecond,
+            store: parts.data.store, snapshots: parts.snapshots, scrubBytesPerSecond: config.limits.scrubBytesPerSecond,
             scrubPause: .seconds(config.limits.upkeepIntervalSeconds), touchSpan: config.limits.touchSpan,
             logger: logger, touchStages: { [data] in data.touchStages() }, decayed: { [loop] in loop.post(.chunks(.decayed)) },
             measured: { [loop] in loop.post(.disk(capacity: $0.capacity, free: $0.free)) })
@@ -152,6 +156,9 @@ package final class LiveNode: Sendable {
             onHalt: { [weak self] in self?.halted($0) })
         life.withLock { $0.isDiskFull = { interpreter.isDiskFull } }
         loop.start(names: names) { interpreter.interpret($0) }
+        parts.loader.start(logger: logger, post: { [loop] in loop.post($0) }, onFault: { [weak self] in self?.failed($0) })
+        // An operator who sets a limit on files has taken over the budget.
+        if config.limits.files == nil { memory.start { [loop] in loop.post(.memory(spareBytes: $0)) } }
         watchdog.start(activity: { interpreter.diskActivity }, post: { [loop] in loop.post($0) })
         let directories = PeerDirectories(directory, known: parts.peerDirectories, network: network, logger: logger)
         removedPeers.start(loop: loop, network: network, directories: directories, clock: clock, logger: logger)
@@ -238,6 +245,7 @@ package final class LiveNode: Sendable {
         certificates.stop()
         await audit?.close()
         maintenance.stop()
+        memory.stop()
         watchdog.stop()
         log.close()
         do throws(StorageError) { try data.store.close() } catch {

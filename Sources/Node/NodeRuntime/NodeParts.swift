@@ -27,6 +27,8 @@ struct NodeParts {
     let loop: NodeLoop
     let data: DataPlane
     let snapshots: SnapshotExchange
+    let loader: ReplicaLoader
+    let memory: MemoryMeter
     let syncs: SyncExchange
     let receiver: PeerReceiver
     let peerDirectories: [NodeID: UInt64]
@@ -56,9 +58,10 @@ struct NodeParts {
         let system = POSIXFileSystem(gate: syncGate)
         let store = try ChunkStore(directory.chunks, options: options, system: system)
         try BucketMaintenance.requireOwnPrefix(store)
-        let snapshotStore = try SnapshotStore(directory.snapshots, system: system)
+        let snapshotStore = try ReplicaSnapshots(directory.snapshots, system: system)
         let (log, recovered) = try WriteAheadLog.open(directory.log, identity: identity, system: system)
-        var restored = try restore(recovered, snapshotStore)
+        let loader = ReplicaLoader(snapshotStore)
+        var restored = try loader.restoreFirst(recovered)
         restored.fenced = try directory.fencedNodes()
         let peerDirectories = try directory.peerDirectories()
 
@@ -103,13 +106,16 @@ struct NodeParts {
         let data = DataPlane(
             store: store, buffers: BufferTable(), network: network, logger: logger, loop: loop,
             journalDirectory: DataDirectory.staged(config.dataDirectory))
-        let snapshots = SnapshotExchange(snapshots: snapshotStore, log: log, network: network, logger: logger, post: post)
+        let memory = MemoryMeter()
+        let snapshots = SnapshotExchange(
+            snapshots: snapshotStore, log: log, network: network, logger: logger, hasSpareMemory: { memory.hasSpare }, post: post)
         let syncs = SyncExchange(network: network, post: post)
         let receiver = PeerReceiver(data: data, snapshots: snapshots, syncs: syncs, logger: logger, post: post)
         return NodeParts(
             clock: clock, group: group, directory: directory, log: log, syncGate: syncGate, network: network, gossip: gossip,
             shaper: shaper,
-            loop: loop, data: data, snapshots: snapshots, syncs: syncs, receiver: receiver, peerDirectories: peerDirectories)
+            loop: loop, data: data, snapshots: snapshots, loader: loader, memory: memory, syncs: syncs, receiver: receiver,
+            peerDirectories: peerDirectories)
     }
 
     /// The settings of the node's core, without its introduction.
@@ -183,17 +189,6 @@ struct NodeParts {
     private static func endpoints(_ founder: NodeConfig.Member) -> [NodeEndpoint] {
         [("gossip", founder.gossip), ("http", founder.http ?? ""), ("peer", founder.peer)].compactMap { key, text in
             Endpoint(text).map { NodeEndpoint(key: key, host: $0.host, port: $0.port) }
-        }
-    }
-
-    /// What the log and the snapshots hold, as Raft wants it.
-    static func restore(_ recovered: [RecoveredGroup], _ snapshots: SnapshotStore) throws -> NodeState.Restored {
-        do {
-            return try ReplicaStorage.restore(recovered, snapshots)
-        } catch let damage as ReplicaDamage {
-            throw NodeStartError(damage.description)
-        } catch let refusal as ReplicaRefusal {
-            throw NodeStartError(refusal.description)
         }
     }
 }

@@ -115,10 +115,13 @@ package struct FeatureLevel: Hashable, Comparable, Sendable, CustomStringConvert
     /// Volume commits whose merge does not turn two renamed files into hard links of one.
     package static let unlinkedRenames = FeatureLevel(23)
 
+    /// Snapshots of large file systems whose trees are stored as pages, their transfer, and clones from a seed.
+    package static let storedPages = FeatureLevel(24)
+
     /// The level of a node that declares none: that of the first release.
     package static let baseline = FeatureLevel(4)
     /// The highest level that this program supports.
-    package static let newest = FeatureLevel(23)
+    package static let newest = FeatureLevel(24)
 
     package static func < (a: FeatureLevel, b: FeatureLevel) -> Bool { a.rawValue < b.rawValue }
     package var description: String { "\(rawValue)" }

@@ -135,6 +135,10 @@ extension Call: XDRCodable {
             writer.write(group)
             writer.write(index)
             writer.write(digest)
+        case .seed(let group, let digest):
+            writer.write(UInt32(12))
+            writer.write(group)
+            writer.write(digest)
         case .bring(let group, let chunks):
             writer.write(UInt32(6))
             writer.write(group)
@@ -155,6 +159,7 @@ extension Call: XDRCodable {
         case 9: self = .content(try reader.value(), try reader.value())
         case 10: self = .digest(try reader.value(), index: try reader.uint64())
         case 11: self = .verdict(try reader.value(), index: try reader.uint64(), try reader.value())
+        case 12: self = .seed(try reader.value(), try reader.value())
         case let other: throw .badValue(what: "call", value: UInt64(other))
         }
     }

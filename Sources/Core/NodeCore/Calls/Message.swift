@@ -54,6 +54,8 @@ package enum Call: Sendable {
     case digest(GroupID, index: UInt64)
     /// The group's digest at `index`. A replica that has answered with another one halts.
     case verdict(GroupID, index: UInt64, Digest)
+    /// Requests the seed with this digest; not answered. Requires `FeatureLevel.storedPages`.
+    case seed(GroupID, Digest)
 }
 
 /// Sessions of one group that a client node vouches for.

@@ -8,11 +8,11 @@ import Primitives
 // votes, appends and serves its applied state, and whatever needs the entry waits for its index.
 extension NodeState {
     private mutating func beginApplying(_ entry: RaftEntry, to id: GroupID, following: [RaftEntry]) {
-        guard let machine = node.groups.with(id, { $0.boxedMachine }) else { return }
+        guard let (machine, seeds) = node.groups.with(id, { ($0.boxedMachine, $0.seeds.durable) }) else { return }
         let token = node.requests.makeToken()
         let wanted = node.targets(of: id)
         node.groups.beginApplying(PendingEntry(token: token, entry: entry, following: following), to: id)
-        node.emit(.job(token) { .applied(id, AppliedEntry(entry, on: machine.value, targets: wanted)) })
+        node.emit(.job(token) { .applied(id, AppliedEntry(entry, on: machine.value, seeds: seeds, targets: wanted)) })
     }
 
     mutating func finishApplying(_ applied: AppliedEntry, to id: GroupID, token: WaitToken) {
@@ -28,6 +28,11 @@ extension NodeState {
             if let earlier = before.value.files?.namespace.version {
                 VolumeCommitter.saveResultOfPendingCommit(in: id, after: earlier, &volumes, node)
             }
+            if fileLeader.hasOpenFiles(in: id), let old = before.value.files?.namespace, let new = applied.machine.files?.namespace {
+                fileLeader.keepRemovedFiles(in: id, before: old.census, after: new)
+            }
+            // A clone adopts only its first chunks.
+            if SeedName(in: entry.payload) != nil { maintenance.expedite(node) }
             node.discard(before)
         }
         guard conclude(entry, of: id, applied.outcome) else { return }
@@ -134,7 +139,7 @@ extension NodeState {
         VolumeCommitter.followWriters(of: id, &volumes, &node)
         answerAppliedWaits()
         if id == .catalog { catalogApplied(whole: isReplaced) } else { ProgressReporter.report(id, &node) }
-        if !node.groups.applying.contains(id) { saveSnapshotIfDue(id) }
+        saveSnapshotIfDue(id)
     }
 
     /// Answers the `awaitApplied` calls whose index is now applied and durable here.
@@ -149,19 +154,13 @@ extension NodeState {
         for token in node.groups.update(id, { $0.takeWaits(satisfied: true) }) ?? [] { node.resolve(token, .done) }
     }
 
-    private mutating func saveSnapshotIfDue(_ id: GroupID) {
-        let isDue = node.groups.with(id) {
-            $0.snapshots.isDue(
-                applied: $0.applied, hasUploads: $0.hasUploads, entryLimit: node.settings.snapshotEntries,
-                byteLimit: node.settings.snapshotBytes)
-        }
-        guard isDue == true, let group = node.groups[id] else { return }
-        guard let metadata = node.groups.raft.snapshotMetadata(of: id, at: group.applied) else { return }
-        _ = node.groups.update(id) { $0.snapshots.beginSaving() }
+    mutating func saveSnapshotIfDue(_ id: GroupID) {
+        guard !node.groups.applying.contains(id), let (metadata, machine) = node.dueSnapshot(of: id) else { return }
+        _ = node.groups.update(id) { $0.snapshots.beginSaving(pagedRecords: machine.pagedRecords) }
         // Digests are cached in pages that the copy shares; they are computed here, so that encoding it
         // on another thread only reads them.
-        _ = group.machine.digest
-        node.emit(.saveSnapshot(id, metadata, group.machine))
+        _ = machine.digest
+        node.emit(.saveSnapshot(id, metadata, machine))
     }
 
     mutating func groupCompletion(_ event: Event) {
@@ -178,6 +177,8 @@ extension NodeState {
             if ok {
                 node.counters.snapshotsSaved += 1
                 driveRaft(.group(id, .compact(metadata)))
+                SeedExchange.dropUnneededSeeds(of: id, &node)
+                if node.hasDuePages(id) { saveSnapshotIfDue(id) }
             }
         case .snapshotReceived(let id, let metadata, let machine):
             guard let applied = node.groups.with(id, { $0.applied }), metadata.index > applied, node.halt(of: id) == nil else { return }

@@ -64,6 +64,8 @@ extension NodeState {
             if wasUnbound, !node.isUnbound { isWhole = true }
             admission.bindDirectory(&node)
             maintenance.keepLastCopies(&node)
+            // The feature level may have risen, and an idle group would keep its snapshot without pages.
+            for id in node.groups.keys(where: { $0.records >= node.pagedChangeRecords }) { saveSnapshotIfDue(id) }
         }
         if isWhole || touches.hasNodes || !touches.groups.isEmpty { mover.wakeOutdatedPlacements(&node) }
         if isWhole {
@@ -84,8 +86,20 @@ extension NodeState {
         }
     }
 
+    /// Follows the catalog for groups whose state the host has loaded after the start.
+    mutating func startLoadedGroups(_ restored: Restored) {
+        node.groups.restore(restored)
+        let ids = restored.groups.map { $0.0 }
+        if node.knowsCluster, !node.isRebuildingCatalog, node.halt(of: .catalog)?.hasDiverged != true {
+            for id in ids { if let record = node.catalog.filesystem(of: id) { follow(record) } }
+            removeDeletedGroups(among: ids, node.catalog)
+        }
+        for id in ids { node.requests.signal(.progress(id), now: node.now) }
+    }
+
     /// Starts, removes or updates this node's replica of one file system.
     mutating func follow(_ record: FilesystemRecord) {
+        guard !node.groups.isLoading(record.group) else { return mover.followScope(record, &node) }
         // A halted replica has left Raft, and must not be started again.
         let running = node.groups.raft.contains(record.group) || node.halt(of: record.group) != nil
         let planned = record.isStored && record.plan.contains(node.settings.id)

@@ -50,16 +50,25 @@ extension NodeState {
             Expiry.expireApps(&node)
             if seconds % 60 == 0 { Expiry.forgetOldTokens(&node) }
         }
-        volumes.refreshFileCount(node)
+        volumes.refreshFileCount(&node)
+        if let files = volumes.lastFileCount { spreadVolumes(files: files, seconds: seconds) }
         if mover.arePinsDue(node) { mover.beginPinning(volumes.pinnedTrees(node) + fileLeader.removedFileTrees, &node) }
         Expiry.purgeDeleted(&node)
-        expiry.emptyTrashIfDue(filesLeft: volumes.filesLeft(node), &node)
+        expiry.emptyTrashIfDue(filesLeft: volumes.filesBelowLimit(node), &node)
         maintenance.tick(&node)
         surveyor.scheduleSurveys(&node)
         beginRoundIfDue()
         expiry.expireVersions(&node)
         remoteFiles.renewSnapshotLeases(&node)
         volumes.tick(&node)
+    }
+
+    /// Runs every second. Announces this node's files, and every ten seconds considers moving a volume away.
+    private mutating func spreadVolumes(files: UInt64, seconds: Int64) {
+        let load = FileLoad(files: files, limit: node.settings.fileLimit)
+        if !node.groups.isLoading, rebalancer.noteLoad(load), let facts = node.swim.member(node.settings.id)?.facts { publish(facts) }
+        guard seconds % 10 == 0, let move = VolumeSpreader.move(from: load, node, isPinned: volumes.hasUnsharedChanges) else { return }
+        node.changeCatalog(move)
     }
 
     /// Runs every second, and checks every five seconds that this node is still a member.

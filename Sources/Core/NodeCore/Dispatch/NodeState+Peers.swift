@@ -122,6 +122,7 @@ extension NodeState {
         case .raft(var batch):
             if !node.groups.departing.isEmpty { batch.items.removeAll { node.groups.departing.contains($0.group) } }
             if batch.items.contains(where: asksForForgottenVote) { batch.items.removeAll(where: asksForForgottenVote) }
+            SeedExchange.withholdEntriesWithoutSeed(in: &batch, from: from, &node)
             driveRaft(.batch(from: from, batch))
         case .answer(let id, let answer): node.received(answer, to: id, from: from, attachment: attachment)
         case .tellingAnswer(let id, let answer, let parts): node.received(answer, to: id, from: from, attachment: attachment, timing: parts)
@@ -144,6 +145,7 @@ extension NodeState {
             fileLeader.renewSessions(leases, of: from, node)
             node.answer(id, to: from, .done)
         case .progress(let reports): ProgressReporter.receive(reports, from: from, &node)
+        case .seed(let group, let digest): SeedExchange.serve(digest, of: group, to: from, &node)
         case .verdict(let group, let index, let digest):
             acceptVerdict(digest, at: index, of: group)
             node.answer(id, to: from, .done)
@@ -158,14 +160,14 @@ extension NodeState {
         case .digest(let group, _), .verdict(let group, _, _): group
         case .compound(let compound, _): node.group(of: compound.filesystem)
         case .clone(let order): node.group(of: order.source)
-        case .renew, .progress: nil
+        case .renew, .progress, .seed: nil
         }
     }
 
     /// Facts replace those that still wait to be sent, so each update carries the labels, sorted by key.
     mutating func publish(_ facts: MemberFacts, isUrgent: Bool = false) {
         var facts = facts
-        let labels = maintenance.gossipLabels(node) + surveyor.gossipLabels + node.diskLabels
+        let labels = maintenance.gossipLabels(node) + surveyor.gossipLabels + node.diskLabels + rebalancer.gossipLabels
         if var record = node.swim.member(node.settings.id) {
             record.facts = facts
             record.facts.labels = MemberFacts(labels: labels).labels

@@ -5,6 +5,7 @@ import Primitives
 
 // A surviving node's part in the recovery from a lost majority (docs/internals/cluster.md#recovery).
 extension NodeState {
+    /// Incomplete while `isLoading`.
     package var recoveryReport: RecoveryReport {
         let hosted = node.groups.keys.filter { node.withRecord(of: $0) { $0.isStored } != false }
         var replicas = hosted.map {

@@ -9,6 +9,9 @@ extension NodeState {
         -> SessionID
     {
         if node.catalogRecord(filesystem).map({ $0.deletion != nil }) ?? true { try node.catchUp(with: .catalog, &progress) }
+        if filesystem.kind == .volume, let group = node.group(of: filesystem), node.groups.isLoading(group) {
+            try node.requests.wait(for: .progress(group))
+        }
         switch filesystem.kind {
         case .volume: try ReplicaFreshness.catchUpIfNeeded(filesystem, options, &node, &progress)
         case .nfs: try remoteFiles.prepareSession(filesystem, options, &node, &progress)

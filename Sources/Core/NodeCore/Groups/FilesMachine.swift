@@ -33,6 +33,8 @@ package struct FilesCommand: Hashable, Sendable {
         /// The group was rebuilt from a surviving replica. Only nodes of feature level 8 take part in that.
         /// `skipsClaims` requires `FeatureLevel.claimGaps`.
         case rebuilt(isClone: Bool, skipsClaims: Bool = false)
+        /// Installs a clone's tree, which the replica has stored before it appended this entry. Requires `FeatureLevel.storedPages`.
+        case adoptSeed(SeedName)
     }
 
     /// What an upload holds.
@@ -124,7 +126,9 @@ package struct FilesMachine: Sendable {
     }
 
     /// Applies one entry; the bytes are the result for its proposer, the same on every replica.
-    mutating func apply(_ payload: [UInt8], index: UInt64, adopting: inout [ChunkReference]) throws(UndecodableEntry) -> [UInt8] {
+    mutating func apply(_ payload: [UInt8], index: UInt64, seeds: [GroupMachine] = [], adopting: inout [ChunkReference])
+        throws(UndecodableEntry) -> [UInt8]
+    {
         lastChanges = []
         let command: FilesCommand
         switch try Self.decodeCommand(payload) {
@@ -132,6 +136,7 @@ package struct FilesMachine: Sendable {
         case .failure(let excess): return Self.oversized("apply", "log entry \(index)", excess).xdrBytes
         }
         if !holds.isEmpty, holds.lapse(at: command.at) { namespace.hold(holds.versions, pruningAt: command.at) }
+        if case .adoptSeed(let name) = command.body { return try adopt(name, among: seeds, adopting: &adopting).xdrBytes }
         guard let stamp = command.stamp else { return try performOnce(command, adopting: &adopting).xdrBytes }
         switch clients.admit(stamp, index: index, at: command.at) {
         case .fresh:
@@ -203,6 +208,7 @@ package struct FilesMachine: Sendable {
             namespace.skipLostNumbers(sealing: filesystem.kind == .volume && !isUnfinished, time: command.at)
             if skipsClaims, filesystem.kind == .volume, !isUnfinished { namespace.skipLostClaims() }
             return .done
+        case .adoptSeed: preconditionFailure("`apply` installs seeds")
         case .tick:
             uploads.tick()
             return .done
@@ -251,7 +257,7 @@ package struct FilesMachine: Sendable {
             let result = namespace.apply(.commitChanges(changes, info), context: context)
             if result.error == nil { adopting = changes.chunks }
             return FilesResult(result)
-        case .tree(let info): return try adoptTree(bytes, info, adopting: &adopting)
+        case .tree(let info): return try adopt(uploaded: bytes, info, adopting: &adopting)
         }
     }
 

@@ -1,7 +1,7 @@
 import Catalog
 import FileAPI
 import FileServer
-import Namespace
+package import Namespace
 package import Primitives
 
 /// Why a snapshot cannot be taken up.
@@ -39,8 +39,8 @@ extension GroupMachine {
         return !files.holds.isEmpty ? Self.holdingFormat : !files.shares.isEmpty ? Self.sharingFormat : Self.format
     }
 
-    /// Hands out the bytes, one piece after the other.
-    package func encodeSnapshot<Failure: Error>(_ write: ([UInt8]) throws(Failure) -> Void) throws(Failure) {
+    /// Hands out the bytes, one piece after the other. A manifest has only references to the trees' `roots`.
+    package func encodeSnapshot<Failure: Error>(asManifest: Bool = false, _ write: ([UInt8]) throws(Failure) -> Void) throws(Failure) {
         var head = XDRWriter()
         let format = snapshotFormat
         head.write(format)
@@ -66,7 +66,7 @@ extension GroupMachine {
         guard let files else { return }
         for part in files.uploads.parts + files.holds.results { try write(Self.framed(part)) }
         try files.holds.content.encodePieces { piece throws(Failure) in try write(Self.framed(piece)) }
-        var encoder = SnapshotEncoder(files.namespace)
+        var encoder = SnapshotEncoder(files.namespace, asManifest: asManifest)
         while let piece = encoder.next() { try write(Self.framed(piece)) }
     }
 
@@ -84,17 +84,21 @@ extension GroupMachine {
         }
     }
 
-    /// Decodes one piece at a time. `read` returns that many of the next bytes, or fewer if it cannot.
-    package init(snapshotLength: Int, group: GroupID, read: @escaping (Int) -> [UInt8]) throws(MachineSnapshotError) {
+    /// Decodes one piece at a time. `read` returns that many of the next bytes, or fewer if it cannot. A manifest needs `pages`, which
+    /// returns the root page that a reference names.
+    package init(snapshotLength: Int, group: GroupID, pages: ((PageReference) -> AddressedPage?)? = nil, read: @escaping (Int) -> [UInt8])
+        throws(MachineSnapshotError)
+    {
         do {
-            try self.init(decoding: SnapshotPieces(remaining: snapshotLength, read: read))
+            try self.init(decoding: SnapshotPieces(remaining: snapshotLength, read: read), pages: pages)
         } catch {
             throw MachineSnapshotError(group: group, cause: "\(error)")
         }
         loadedBytes = UInt64(snapshotLength)
+        isPaged = pages != nil
     }
 
-    private init(decoding pieces: SnapshotPieces) throws {
+    private init(decoding pieces: SnapshotPieces, pages: ((PageReference) -> AddressedPage?)?) throws {
         var reader = pieces
         var head = XDRReader(try reader.next(limit: Self.pieceLimit))
         let format = try head.uint32()
@@ -124,7 +128,7 @@ extension GroupMachine {
         try uploads.restore { () throws(XDRError) in try reader.next(limit: CommitUploads.partBytes) }
         try holds.restoreResults { () throws(XDRError) in try reader.next(limit: .max) }
         for _ in 0..<contentPieces { try holds.restoreContent(piece: try reader.next(limit: Self.pieceLimit)) }
-        var decoder = SnapshotDecoder()
+        var decoder = SnapshotDecoder(pages: pages)
         while reader.remaining > 0 { try decoder.consume(try reader.next(limit: Self.pieceLimit)) }
         files = FilesMachine(
             filesystem: filesystem, namespace: try decoder.finish(), locks: locks, nfsClients: nfsClients, delegations: delegations,
@@ -134,6 +138,7 @@ extension GroupMachine {
         files?.receipts = receipts
         guard format == snapshotFormat else { throw unknown }
         files?.namespace.hold(holds.versions, pruningAt: nil)
+        if pages == nil { files?.namespace.tree.summarise() }
     }
 }
 

@@ -1,5 +1,7 @@
 package import Catalog
-import Namespace
+import FileAPI
+import FileServer
+package import Namespace
 package import Primitives
 
 /// The state machine of a group: the catalog's, or a file system's.
@@ -8,6 +10,8 @@ package struct GroupMachine: Sendable {
     package internal(set) var files: FilesMachine?
     /// The size of the snapshot from which this machine was decoded; 0 if there was none. Not part of the replicated state.
     var loadedBytes: UInt64 = 0
+    /// Whether the snapshot of this copy is a manifest, with its trees stored as pages. Not part of the replicated state.
+    package var isPaged = false
 
     /// The catalog's.
     package init() {}
@@ -16,6 +20,21 @@ package struct GroupMachine: Sendable {
     init(files record: FilesystemRecord, settings: NodeSettings) {
         files = FilesMachine(record, allowsUndoVersions: settings.allowsUndoVersions)
     }
+
+    /// A file system that has nothing but `namespace`, to be stored as pages.
+    package init(_ namespace: NamespaceState, of filesystem: FilesystemID) {
+        files = FilesMachine(
+            filesystem: filesystem, namespace: namespace, locks: LockTable(), nfsClients: NFSClientTable(), delegations: DelegationTable(),
+            shares: ShareTable(), clients: ClientTable(), uploads: CommitUploads())
+        isPaged = true
+    }
+
+    /// The pages that its snapshot refers to.
+    package var roots: [AddressedPage] { isPaged ? files?.namespace.roots ?? [] : [] }
+    /// The records of the live tree in units of 1,024; nil unless `isPaged`.
+    package var pagedSize: UInt32? { isPaged ? files.map { UInt32(clamping: $0.namespace.tree.records.count / 1_024) } : nil }
+    /// Whether a later entry may still install a seed (`CloneSeeds`). Once false, it stays false.
+    package var acceptsSeeds: Bool { files?.namespace.version == VersionID(0) }
 
     package var filesystem: FilesystemID? { files?.filesystem }
     /// Parts of large commits are on their way.
@@ -28,8 +47,10 @@ package struct GroupMachine: Sendable {
     var comparableDigest: Digest { files?.namespace.namespaceDigest.state ?? catalog.recordsDigest }
 
     /// Applies a committed entry and returns the result for its proposer. After an error no later entry may be applied.
-    mutating func apply(_ payload: [UInt8], index: UInt64, adopting: inout [ChunkReference]) throws(UndecodableEntry) -> [UInt8] {
-        if files != nil { return try files!.apply(payload, index: index, adopting: &adopting) }
+    mutating func apply(_ payload: [UInt8], index: UInt64, seeds: [GroupMachine] = [], adopting: inout [ChunkReference])
+        throws(UndecodableEntry) -> [UInt8]
+    {
+        if files != nil { return try files!.apply(payload, index: index, seeds: seeds, adopting: &adopting) }
         switch try Self.decodeCatalogCommand(payload) {
         case .success(let command): return catalog.apply(command, index: index).xdrBytes
         case .failure(let excess):

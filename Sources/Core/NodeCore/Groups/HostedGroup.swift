@@ -14,6 +14,8 @@ struct HostedGroup {
     // What is asked with each housekeeping, worked out when it changes: to look into the machine or a table copies much of the group.
     private(set) var version: VersionID?
     private(set) var knowsCluster = false
+    /// The records of the live tree.
+    private(set) var records = 0
     /// Parts of large commits are on their way.
     private(set) var hasUploads = false
     /// What this replica of a volume has; nil for other groups.
@@ -29,6 +31,7 @@ struct HostedGroup {
     /// Steps that wait until an index is applied.
     private(set) var appliedWaits: [(index: UInt64, token: WaitToken)] = []
     var snapshots: SnapshotSchedule
+    var seeds = CloneSeeds()
     /// What is applied here was the newest at this moment, or newer things are applied since.
     var freshAsOf: Instant?
     /// Of a volume: how far its regions are.
@@ -68,7 +71,7 @@ struct HostedGroup {
         boxedMachine = Boxed(machine)
         self.applied = applied
         self.configuration = configuration
-        snapshots = SnapshotSchedule(index: snapshotIndex, size: machine.loadedBytes)
+        snapshots = SnapshotSchedule(index: snapshotIndex, size: machine.loadedBytes, pagedRecords: machine.pagedRecords)
         noteMachine()
         noteMembers(configuration.members)
     }
@@ -84,7 +87,7 @@ struct HostedGroup {
     mutating func install(_ machine: GroupMachine, _ metadata: SnapshotMetadata) {
         restart(from: machine, members: metadata.configuration.members)
         (applied, configuration) = (metadata.index, metadata.configuration)
-        snapshots.noteReceived(index: metadata.index, size: machine.loadedBytes)
+        snapshots.noteReceived(index: metadata.index, size: machine.loadedBytes, pagedRecords: machine.pagedRecords)
         (lag.incoming, lag.awaited) = (OrderedTable(), OrderedTable())
     }
 
@@ -133,8 +136,9 @@ struct HostedGroup {
         var result: [UInt8]?
         if entry.kind == .command {
             let before = version?.rawValue ?? 0
+            let seeds = self.seeds.durable
             do throws(UndecodableEntry) {
-                result = try machine.apply(entry.payload, index: entry.index, adopting: &adopting)
+                result = try machine.apply(entry.payload, index: entry.index, seeds: seeds, adopting: &adopting)
             } catch {
                 return .failure(error)
             }
@@ -162,6 +166,9 @@ struct HostedGroup {
     /// The inodes of the live tree, with its root; 0 for the catalog.
     var inodes: UInt64 { boxedMachine.value.files?.namespace.tree.statistics.inodes ?? 0 }
 
+    /// Equal in a file system and its clones; nil for the catalog.
+    var salt: UInt64? { boxedMachine.value.files?.namespace.tree.salt }
+
     var machine: GroupMachine {
         _read { yield boxedMachine.value }
         _modify {
@@ -172,6 +179,7 @@ struct HostedGroup {
 
     private mutating func noteMachine() {
         version = machine.files?.namespace.version
+        records = machine.files?.namespace.tree.records.count ?? 0
         knowsCluster = machine.catalog.cluster != nil
         hasUploads = machine.hasUploads
         if applied < lag.restoredCommit, let version { lag.floor = version }
@@ -182,6 +190,11 @@ struct HostedGroup {
         progress = filesystem?.kind == .volume ? version.map { lag.progress(of: id, applied: $0) } : nil
         hasNews = tellsProgress && progress != lag.told
     }
+}
+
+extension GroupMachine {
+    /// The records of the live tree if `isPaged`; otherwise 0.
+    var pagedRecords: Int { isPaged ? files?.namespace.tree.records.count ?? 0 : 0 }
 }
 
 extension RaftRole {

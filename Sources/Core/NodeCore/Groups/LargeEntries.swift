@@ -23,16 +23,17 @@ struct AppliedEntry: Sendable {
     /// Those whose arrival this replica checks.
     let checked: [ChunkReference]
 
-    init(_ entry: RaftEntry, on before: GroupMachine, targets: ChunkTargets?) {
+    init(_ entry: RaftEntry, on before: GroupMachine, seeds: [GroupMachine], targets: ChunkTargets?) {
         var machine = before
         var referenced: [ChunkReference] = []
         do throws(UndecodableEntry) {
-            outcome = .success(try machine.apply(entry.payload, index: entry.index, adopting: &referenced))
+            outcome = .success(try machine.apply(entry.payload, index: entry.index, seeds: seeds, adopting: &referenced))
         } catch {
             outcome = .failure(error)
         }
-        // Caches the digests of the new pages, which the loop would otherwise compute.
+        // Caches the digests and summaries of the new pages, which the loop would otherwise compute.
         _ = machine.digest
+        machine.files?.namespace.tree.summarise()
         self.machine = machine
         var seen: Set<ChunkID> = []
         checked = referenced.filter { targets?.checks($0.id) == true && seen.insert($0.id).inserted }
@@ -54,14 +55,14 @@ struct PendingInspection {
 extension FilesMachine {
     /// The fewest bytes that a change set takes for a record, roughly: that of a removed name.
     private static var bytesPerRecord: Int { 64 }
-    /// No command that rolls back or copies a tree is longer.
+    /// No command that rolls back, copies or removes a tree is longer.
     private static var shortCommandBytes: Int { 1_024 }
 
-    func isLargeCopy(_ payload: [UInt8], objects: Int) -> Bool {
+    func isLargeTreeChange(_ payload: [UInt8], objects: Int) -> Bool {
         guard payload.count <= Self.shortCommandBytes, case .namespace(let command)? = (try? FilesCommand(xdr: payload))?.body else {
             return false
         }
-        return namespace.tree.isLargeCopy(command.operation, objects: objects)
+        return namespace.tree.isLargeTreeChange(command.operation, objects: objects)
     }
 
     /// Whether the command may change `records` records or more. Decodes only short commands.

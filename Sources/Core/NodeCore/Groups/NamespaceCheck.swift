@@ -56,7 +56,7 @@ package struct NamespaceCheck: Sendable {
     private init(_ namespace: NamespaceState) {
         statistics = namespace.tree.statistics
         versions = namespace.history.versions.count
-        faults = namespace.faults()
+        faults = Array((namespace.digestFaults() + namespace.faults()).prefix(Self.shown))
         for version in namespace.history.versions {
             for fault in version.tree.faults() where faults.count < Self.shown { faults.append("\(version.id): \(fault)") }
         }

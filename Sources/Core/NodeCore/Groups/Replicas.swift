@@ -12,6 +12,8 @@ struct Replicas: Sequence {
     private(set) var postponedEffects: [MultiRaftEffect] = []
     /// The logs of groups that were on the disk and have not been started.
     private var restored = OrderedTable<GroupID, RaftRestored>()
+    /// The groups that the host is still reading from the disk, with the other replicas' reports. They have no replica here until then.
+    private var loading = OrderedTable<GroupID, OrderedTable<NodeID, VolumeProgress>>()
     /// The tombstones of deleted replicas. Each stays until its group returns or its file system is destroyed.
     private(set) var tombstones = OrderedTable<GroupID, HardState>()
     /// The groups whose plan had changed before the node stopped, according to the catalog's log.
@@ -35,6 +37,7 @@ struct Replicas: Sequence {
     func checkInvariants() {
         precondition(postponedEffects.isEmpty, "an event has left effects of Raft unexecuted")
         for id in tombstones.keys { precondition(!contains(id), "\(id) has both a replica and a tombstone") }
+        for id in loading.keys { precondition(!contains(id), "\(id) has a replica before its state was loaded") }
         for id in applying.keys { precondition(contains(id), "an entry is being applied to \(id), which is gone") }
         for id in keys(where: { $0.halt != nil }) { precondition(!raft.contains(id), "Raft runs \(id), which has halted") }
     }
@@ -57,8 +60,25 @@ struct Replicas: Sequence {
 
     // MARK: Life cycle
 
-    /// Adds what the disk held of a group when the node started.
-    mutating func restore(_ id: GroupID, _ log: RaftRestored, _ machine: GroupMachine?) {
+    /// Adds what the disk held when the node started.
+    mutating func restore(_ stored: NodeState.Restored) {
+        for id in stored.loading { loading[id] = OrderedTable() }
+        for (id, log, machine) in stored.groups {
+            let reports = loading.remove(id)
+            restore(id, log, machine)
+            if let reports { _ = table.update(id) { $0.lag.reports = reports } }
+        }
+        for (id, seed) in stored.seeds { _ = table.update(id) { $0.seeds.restore(seed) } }
+    }
+
+    var isLoading: Bool { !loading.isEmpty }
+    func isLoading(_ id: GroupID) -> Bool { !loading.isEmpty && loading.contains(id) }
+
+    mutating func noteReport(_ report: VolumeProgress, from peer: NodeID) {
+        if table.update(report.group, { $0.lag.reports[peer] = report }) == nil { _ = loading.update(report.group) { $0[peer] = report } }
+    }
+
+    private mutating func restore(_ id: GroupID, _ log: RaftRestored, _ machine: GroupMachine?) {
         guard !log.isTombstone else { return tombstones[id] = log.hardState }
         table[id] = HostedGroup(
             id: id, filesystem: machine?.filesystem, machine: machine ?? GroupMachine(), applied: log.snapshot?.index ?? 0,

@@ -1,7 +1,12 @@
+import Catalog
+import Consensus
+import Namespace
+import Primitives
+
 /// Decides when a replica saves a snapshot.
 ///
-/// A snapshot holds the whole state, so a large one waits until the log since the last has grown to a quarter of its size. That keeps
-/// the bytes of snapshots proportional to those of the log, and the retained entries small beside the state.
+/// After a large snapshot, the next waits until the log has grown to a quarter of its size. That keeps the bytes of snapshots proportional
+/// to those of the log, and the retained entries small beside the state. A snapshot with stored pages is as large as what it has added.
 struct SnapshotSchedule {
     /// After a snapshot below this size, the limits of the settings decide alone.
     static let smallSize: UInt64 = 1 << 20
@@ -27,9 +32,19 @@ struct SnapshotSchedule {
     private var unhashed: UInt64 = 0
     private var hashedInodes: UInt64 = 0
 
-    init(index: UInt64, size: UInt64) {
+    /// The records of the live tree in the last snapshot that was begun or received, if that has stored pages; otherwise 0.
+    private var pagedRecords: Int
+
+    init(index: UInt64, size: UInt64, pagedRecords: Int = 0) {
         self.index = index
         self.size = size
+        self.pagedRecords = pagedRecords
+    }
+
+    /// Whether the tree has grown or shrunk by `change` records since its pages were stored. A restart loads pages much faster than it
+    /// replays a large entry or decodes a snapshot without pages.
+    func arePagesDue(applied: UInt64, records: Int, change: Int) -> Bool {
+        !isSaving && failedAt == nil && applied > index && abs(records - pagedRecords) >= change
     }
 
     /// Bytes do not count while `hasUploads`, so that the parts of a large commit are not written again and again.
@@ -58,7 +73,8 @@ struct SnapshotSchedule {
         return true
     }
 
-    mutating func noteReceived(index: UInt64, size: UInt64) {
+    mutating func noteReceived(index: UInt64, size: UInt64, pagedRecords: Int = 0) {
+        self.pagedRecords = pagedRecords
         self.index = index
         self.size = size
         retained = 0
@@ -66,7 +82,8 @@ struct SnapshotSchedule {
         failedAt = nil
     }
 
-    mutating func beginSaving() {
+    mutating func beginSaving(pagedRecords: Int = 0) {
+        self.pagedRecords = pagedRecords
         isSaving = true
         bytes = 0
         covered = retained
@@ -80,5 +97,32 @@ struct SnapshotSchedule {
         self.size = size
         retained -= covered
         covered = 0
+    }
+}
+
+extension NodeServices {
+    /// A tree's pages are stored at once when its records have changed by this many.
+    var pagedChangeRecords: Int { 8 * settings.largeChangeRecords }
+
+    func hasDuePages(_ id: GroupID) -> Bool {
+        let change = pagedChangeRecords
+        let isDue = groups.with(id) { !$0.hasUploads && $0.snapshots.arePagesDue(applied: $0.applied, records: $0.records, change: change) }
+        return isDue == true && supports(.storedPages)
+    }
+
+    /// The snapshot that a replica should save now. A small state is written whole: its versions take less space as differences than as
+    /// pages.
+    func dueSnapshot(of id: GroupID) -> (SnapshotMetadata, GroupMachine)? {
+        let (entries, bytes) = (settings.snapshotEntries, settings.snapshotBytes)
+        let isDue = groups.with(id) {
+            $0.snapshots.isDue(applied: $0.applied, hasUploads: $0.hasUploads, entryLimit: entries, byteLimit: bytes)
+        }
+        guard isDue == true || hasDuePages(id), let group = groups[id],
+            let metadata = groups.raft.snapshotMetadata(of: id, at: group.applied)
+        else { return nil }
+        var machine = group.machine
+        let hasLargeTree = machine.files.map { isLarge($0.namespace.tree) || $0.namespace.history.versions.contains { isLarge($0.tree) } }
+        machine.isPaged = hasLargeTree == true && supports(.storedPages)
+        return (metadata, machine)
     }
 }

@@ -14,6 +14,9 @@ extension NodeState {
     package mutating func takeAppliedEntries() -> [(group: GroupID, entry: RaftEntry)] { node.groups.takeRevealed() }
     package var catalog: CatalogState { _read { yield node.catalog } }
     package var knowsCatalog: Bool { node.knowsCatalog }
+    /// Whether the host has yet to load some replica from the disk.
+    package var isLoading: Bool { node.groups.isLoading }
+    package func isLoading(_ group: GroupID) -> Bool { node.groups.isLoading(group) }
     package var fileCount: UInt64 { volumes.fileCount(node) }
     package var keptReads: (ranges: Int, buffers: Int, bytes: UInt64) { remoteFiles.keptReads }
     package var adoptedNodes: [NodeRecord] { maintenance.adoptedNodes(node) }

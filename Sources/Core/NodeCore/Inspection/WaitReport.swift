@@ -69,6 +69,11 @@ enum WaitReport {
     /// The first of a request's steps that have begun and not ended.
     private static func firstWait(of record: RequestRecord, _ node: NodeServices, _ mover: ContentMover) -> String {
         if record.progress.remote.waitsForRecall { return "an NFS client to return its delegation (`atoll nfs delegations` shows which)" }
+        if case .open(_, let filesystem, _) = record.kind, filesystem.kind == .volume,
+            node.group(of: filesystem).map(node.groups.isLoading) == true
+        {
+            return "this node to load the volume from its disk"
+        }
         let open = record.progress.pendingSteps
         guard let first = open.first else { return "an earlier operation of the same session" }
         let place = first.key.place

@@ -67,7 +67,8 @@ struct ChunkMaintenance {
 
     /// Returns the time limit for `confirmReplicas`, which the caller must begin; nil if no round is due.
     mutating func beginRoundIfDue(_ node: NodeServices) -> Duration? {
-        guard rounds.beginRoundIfDue(now: node.now) else { return nil }
+        // A replica that is still loading references chunks that no round would mark.
+        guard !node.groups.isLoading, rounds.beginRoundIfDue(now: node.now) else { return nil }
         return rounds.isRequested ? .seconds(10) : .seconds(60)
     }
 

@@ -70,7 +70,7 @@ extension Expiry {
     private func beyondFileLimit(_ trash: [FilesystemRecord], filesLeft: UInt64, _ node: NodeServices) -> [FilesystemRecord] {
         var left = filesLeft
         return trash.filter { record in
-            let files = node.groups.with(record.group) { max($0.inodes, 1) - 1 } ?? 0
+            let files = node.sharesPages(record.group) ? 0 : node.groups.with(record.group) { max($0.inodes, 1) - 1 } ?? 0
             guard files <= left else { return true }
             left -= files
             return false

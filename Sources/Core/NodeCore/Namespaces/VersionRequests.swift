@@ -33,6 +33,23 @@ enum VersionRequests {
         return .done
     }
 
+    static func diff(
+        _ from: VersionID, _ to: VersionID, limit: UInt32, _ session: SessionContext, _ node: inout NodeServices,
+        _ progress: inout RequestProgress
+    ) throws(Interrupt) -> FileValue {
+        let operation = FileOperation.diff(from: from, to: to, limit: limit)
+        let state = try NamespaceProposer.latest(session, operation, node)
+        var isLarge = false
+        if let old = state.history[from]?.tree, let new = state.history[to]?.tree { isLarge = node.isLargeChange(from: old, to: new) }
+        let result = try node.compute(Step(.compute), isLarge: isLarge, &progress) { () -> Result<FileValue, FileFailure> in
+            do throws(FileFailure) {
+                let found = try state.pathChanges(from: from, to: to, limit: Int(min(limit, 100_000)))
+                return .success(.changes(found.changes, truncated: found.truncated))
+            } catch { return .failure(error) }
+        }
+        do throws(FileFailure) { return try result.get() } catch { throw .failure(error.about(operation)) }
+    }
+
     static func perform(_ request: VersionRequest, _ session: SessionContext, _ node: inout NodeServices, _ progress: inout RequestProgress)
         throws(Interrupt) -> FileValue
     {

@@ -1,3 +1,4 @@
+import Membership
 import Namespace
 import Primitives
 
@@ -9,6 +10,17 @@ struct Rebalancer {
     var planning = MovePlanner()
     /// The groups led here whose chunks are being copied.
     private(set) var fills = OrderedTable<GroupID, GroupFill>()
+
+    private var announcedLoad: FileLoad?
+
+    var gossipLabels: [MemberLabel] { announcedLoad.map { [$0.label] } ?? [] }
+
+    /// Returns true if the other nodes should learn of it.
+    mutating func noteLoad(_ load: FileLoad) -> Bool {
+        if let known = announcedLoad, max(known.files, load.files) - min(known.files, load.files) <= load.limit / 128 { return false }
+        announcedLoad = load
+        return true
+    }
 
     /// Begins a round if the revisions have changed or a retry is due. Returns false if the fill is complete.
     mutating func continueFill(

@@ -206,7 +206,7 @@ enum ProgressReporter {
 
     static func receive(_ news: [VolumeProgress], from peer: NodeID, _ node: inout NodeServices) {
         for report in news {
-            _ = node.groups.update(report.group) { $0.lag.reports[peer] = report }
+            node.groups.noteReport(report, from: peer)
             node.wakeWatchers(of: report.group)
         }
     }

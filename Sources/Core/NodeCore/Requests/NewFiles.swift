@@ -58,10 +58,15 @@ struct NewFiles {
     }
 
     /// `top` and all names below it.
-    private func objects(from top: InodeID) -> UInt64 {
+    func objects(from top: InodeID) -> UInt64 {
         var total: UInt64 = 1
         var directories: [(id: InodeID, cookie: UInt64)] = [(top, 0)]
         while total < enough, let directory = directories.popLast() {
+            if directory.cookie == 0, let inode = tree.inode(directory.id), inode.type == .directory, inode.links == 2 {
+                // It has no subdirectory, and its size is the number of its entries.
+                total += inode.size
+                continue
+            }
             guard let (entries, isEnd) = try? tree.readDirectory(directory.id, after: directory.cookie, limit: 1_024) else { continue }
             total += UInt64(entries.count)
             if !isEnd, let last = entries.last { directories.append((directory.id, last.cookie)) }
@@ -72,9 +77,13 @@ struct NewFiles {
 }
 
 extension NamespaceTree {
-    /// Whether `change` copies a tree of `objects` or more. Visits about that many.
-    func isLargeCopy(_ change: NamespaceOperation, objects: Int) -> Bool {
-        guard case .copyTree = change else { return false }
-        return NewFiles(in: self, enough: UInt64(objects), currentNumber: { $0 }).count(change) >= objects
+    /// Whether `change` copies or removes a tree of `objects` or more. Visits at most about that many.
+    func isLargeTreeChange(_ change: NamespaceOperation, objects: Int) -> Bool {
+        let files = NewFiles(in: self, enough: UInt64(objects), currentNumber: { $0 })
+        switch change {
+        case .copyTree: return files.count(change) >= objects
+        case .removeTree(let parent, let name, _): return entry(parent, name).map { files.objects(from: $0.inode) >= objects } ?? false
+        default: return false
+        }
     }
 }

@@ -47,6 +47,12 @@ struct RequestProgress {
     mutating func begin(_ step: Step, token: WaitToken) { begun[step] = token }
     mutating func end(_ step: Step, with value: StepValue) { ended[step] = value }
 
+    /// For a request with so many steps that their results would fill the memory. It must not come back to those that it forgets.
+    mutating func forgetEndedSteps(where isOver: (Step) -> Bool) {
+        // In any order: each step is only removed.
+        for step in ended.keys where isOver(step) { (begun[step], ended[step]) = (nil, nil) }
+    }
+
     /// Forgets a commit that was refused, so that its steps can begin again. The outcome of an earlier commit is kept.
     mutating func restartCommitWithWholeContent() {
         for step in ended.sorted(by: { $0.key < $1.key }) { begun[step.key] = nil }

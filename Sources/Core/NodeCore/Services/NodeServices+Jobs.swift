@@ -29,10 +29,11 @@ extension NodeServices {
     func isLarge(_ payload: [UInt8], for id: GroupID) -> Bool {
         let limit = settings.largeChangeRecords
         return groups.with(id) { group in
+            if group.version == VersionID(0), SeedName(in: payload) != nil { return true }
             if group.hasUploads || group.filesystem?.kind == .volume {
                 return group.machine.files?.isLarge(payload, records: limit) == true
             }
-            return group.inodes >= limit && group.machine.files?.isLargeCopy(payload, objects: limit) == true
+            return group.inodes >= limit && group.machine.files?.isLargeTreeChange(payload, objects: limit) == true
         } ?? false
     }
 

@@ -31,7 +31,7 @@ extension NodeServices {
                 finishCompound(key, stamp, attachment, refusal, RequestProgress())
             }
         case .awaitApplied(let group, let index):
-            guard groups.contains(group) else {
+            guard groups.contains(group) || groups.isLoading(group) else {
                 let failure = FileFailure(.notFound, operation: "wait", object: "group \(group)", cause: "this node has no replica")
                 return answer(id, to: from, .failed(failure))
             }
@@ -44,7 +44,7 @@ extension NodeServices {
         case .content(let group, let request): serve(id, from: from, as: .content(from: from, id, group, request))
         case .digest(let group, let index):
             serveDigest(RemoteWait(group: group, index: index, node: from, call: id, deadline: now + ReplicaCheck.timeout))
-        case .renew, .progress, .verdict: preconditionFailure("NodeState dispatches these calls")
+        case .renew, .progress, .verdict, .seed: preconditionFailure("NodeState dispatches these calls")
         case .leader(let group):
             // See `queryClocks`. The uncorrected time keeps the peers' votes independent.
             if let deadline, deadline <= now { return answer(id, to: from, .expired(clock.localTime(at: now))) }

@@ -14,6 +14,12 @@ extension NodeServices {
     /// Clients recognise a full disk by the word "disk" in the cause, so it must not occur here.
     func fileLimitFailure(_ operation: String, _ object: String) -> FileFailure {
         let node = settings.introduction?.name ?? "\(settings.id)"
+        if memory.isTighter {
+            return FileFailure(
+                .noSpace, operation: operation, object: object,
+                cause: "node '\(node)' has free memory for only \(memory.filesLeft) more files and directories",
+                hint: "commit in smaller steps, delete files and prune old versions, or add memory")
+        }
         return FileFailure(
             .noSpace, operation: operation, object: object,
             cause: "the limit of \(settings.fileLimit) files and directories on node '\(node)' would be exceeded",

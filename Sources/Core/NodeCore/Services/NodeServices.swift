@@ -30,6 +30,7 @@ struct NodeServices {
     var deferred = DeferredEffects()
     var routes = PeerRoutes()
     var disks = DiskHealth()
+    var memory = MemoryBudget()
     var timeline = Timeline()
     var groups: Replicas
     var touches = GroupTouches()

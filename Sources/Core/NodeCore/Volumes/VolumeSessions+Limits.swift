@@ -11,14 +11,24 @@ extension VolumeSessions {
     private static var exactBelow: UInt64 { 131_072 }
 
     /// The files and directories in the live trees of this node's replicas, and those that its sessions have staged. The trash does
-    /// not count: it is emptied when its memory is needed.
+    /// not count: it is emptied when its memory is needed. Of replicas that share pages, only the largest counts.
     func fileCount(_ node: NodeServices) -> UInt64 {
-        var count: UInt64 = 0
+        var count = stagedFiles(node)
+        var largest = OrderedTable<UInt64, UInt64>()
         for id in node.groups.keys where node.withRecord(of: id, { $0.isActive }) != false {
-            count += node.groups.with(id) { max($0.inodes, 1) - 1 } ?? 0
+            let files = node.groups.with(id) { max($0.inodes, 1) - 1 } ?? 0
+            if let family = node.pageFamily(of: id) { largest[family] = max(largest[family] ?? 0, files) } else { count += files }
         }
-        for id in clients.keys { count += clients.with(id) { stagedFiles(of: $0, node) } ?? 0 }
-        return count
+        return largest.values.reduce(count, +)
+    }
+
+    private func stagedFiles(_ node: NodeServices) -> UInt64 {
+        clients.keys.reduce(0) { sum, id in sum + (clients.with(id) { stagedFiles(of: $0, node) } ?? 0) }
+    }
+
+    /// Whether a session has changes that only this node knows, and that it could not commit without its replica.
+    func hasUnsharedChanges(in group: GroupID) -> Bool {
+        !clients.keys { $0.group == group && ($0.volume.journal != nil || $0.resume == nil && $0.volume.changes > 0) }.isEmpty
     }
 
     private func stagedFiles(of session: VolumeClient, _ node: NodeServices) -> UInt64 {
@@ -32,10 +42,27 @@ extension VolumeSessions {
         return mayBeApplied ? 0 : staged - base
     }
 
-    mutating func refreshFileCount(_ node: NodeServices) { if node.settings.fileLimit > 0 { recentFileCount = fileCount(node) } }
+    mutating func refreshFileCount(_ node: inout NodeServices) {
+        guard node.settings.fileLimit > 0 else { return }
+        let count = fileCount(node)
+        recentFileCount = count
+        guard node.memory.isMeasured else { return }
+        let (staged, limit) = (stagedFiles(node), node.settings.fileLimit)
+        node.memory.update(staged: staged, belowLimit: limit - min(limit, count))
+    }
+
+    /// `fileCount` as of the last second; nil without a limit.
+    var lastFileCount: UInt64? { recentFileCount }
 
     /// The files and directories that may still be created; `UInt64.max` without a limit.
     func filesLeft(_ node: NodeServices) -> UInt64 {
+        // A large commit that has just ended must not count against the next one.
+        let mayMatter = node.memory.staged > node.memory.filesLeft / 16
+        return min(filesBelowLimit(node), mayMatter ? node.memory.filesLeft(staged: stagedFiles(node)) : node.memory.filesLeft)
+    }
+
+    /// Like `filesLeft`, however much memory other programs take.
+    func filesBelowLimit(_ node: NodeServices) -> UInt64 {
         let limit = node.settings.fileLimit
         guard limit > 0 else { return .max }
         if let recent = recentFileCount, recent + Self.exactBelow < limit { return limit - recent }
@@ -57,6 +84,7 @@ extension VolumeSessions {
                 let source = node.groups.with(session.group, { $0.machine.files?.namespace }) ?? nil
             else { return }
             let tree = version.flatMap { source.history[$0]?.tree } ?? source.tree
+            guard node.pageFamily(of: session.group) == nil || !node.isLarge(tree) else { return }
             return try refuseBeyondFileLimit(adding: tree.statistics.inodes - 1, session, operation, node)
         }
         if case .versions(.restore(let restore)) = operation, node.restore(restore, in: session.group, addsMoreThan: filesLeft(node)) {
@@ -109,5 +137,23 @@ extension VolumeSessions {
         let unseen = unseenUsage(of: session, node)
         return used.allocated + unseen.bytes + bytesNeeded <= quota.maximumBytes ?? .max
             && used.inodes + unseen.inodes + filesNeeded <= quota.maximumInodes ?? .max
+    }
+}
+
+extension NodeServices {
+    /// Equal for large replicas that share pages because they are clones of each other. What they no longer share is not counted, so
+    /// it is nil unless the host measures the memory.
+    func pageFamily(of group: GroupID) -> UInt64? {
+        guard memory.isMeasured, groups.with(group, { $0.records >= settings.largeChangeRecords }) == true, supports(.storedPages) else {
+            return nil
+        }
+        return groups.with(group) { $0.salt } ?? nil
+    }
+
+    /// Whether another replica here, that is not in the trash, is of the same `pageFamily`.
+    func sharesPages(_ group: GroupID) -> Bool {
+        guard let family = pageFamily(of: group) else { return false }
+        return groups.keys(where: { $0.id != group && $0.records >= settings.largeChangeRecords && $0.salt == family })
+            .contains { withRecord(of: $0) { $0.isActive } == true }
     }
 }

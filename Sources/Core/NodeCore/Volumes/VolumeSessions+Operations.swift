@@ -88,7 +88,7 @@ extension VolumeSessions {
         case .makeDirectory, .remove, .rename, .exchange, .link, .symlink, .makeNode, .setAttributes, .zeroRange, .copy, .setXattr,
             .removeXattr:
             let command = try staged(session, operation) { (tree) throws(FileFailure) in try tree.change(for: operation) }
-            if case .copyTree = command, try stageLargeCopy(command, session, operation, &node, &progress) { return .done }
+            if try stageInJob(command, session, operation, &node, &progress) { return .done }
             let result = try stage(command, session, operation, node)
             switch (operation, result) {
             case (.setAttributes, .attributes(let attributes)), (.makeNode, .attributes(let attributes)): return .attributes(attributes)
@@ -102,12 +102,7 @@ extension VolumeSessions {
             return try VolumeCommitter.reload(mode, discard: discard, session, operation, &self, &node, &progress)
         case .history(let limit):
             return .history(try NamespaceProposer.latest(session, operation, node).summaries(limit: Int(min(limit, 10_000))))
-        case .diff(let from, let to, let limit):
-            let tree = try NamespaceProposer.latest(session, operation, node)
-            do {
-                let found = try tree.pathChanges(from: from, to: to, limit: Int(min(limit, 100_000)))
-                return .changes(found.changes, truncated: found.truncated)
-            } catch { throw .failure(error.about(operation)) }
+        case .diff(let from, let to, let limit): return try VersionRequests.diff(from, to, limit: limit, session, &node, &progress)
         case .rollback(let version): return try VolumeCommitter.rollBack(version, session, operation, &self, &node, &mover, &progress)
         case .configureRetention(let change): return try VersionRequests.configureRetention(change, session, operation, &node, &progress)
         case .configureQuota(let change): return try NamespaceProposer.configureQuota(change, session, operation, &node, &progress)
@@ -126,28 +121,34 @@ extension VolumeSessions {
         }
     }
 
-    /// Copies a large tree in a job, while the session's other changes wait. Returns false if the caller must stage the copy itself.
-    private mutating func stageLargeCopy(
-        _ copy: NamespaceOperation, _ session: SessionContext, _ operation: FileOperation, _ node: inout NodeServices,
+    /// Copies or removes a large tree in a job, while the session's other changes wait. Returns false if the caller must stage the change
+    /// itself.
+    private mutating func stageInJob(
+        _ change: NamespaceOperation, _ session: SessionContext, _ operation: FileOperation, _ node: inout NodeServices,
         _ progress: inout RequestProgress
     ) throws(Interrupt) -> Bool {
+        switch change {
+        case .copyTree, .removeTree: break
+        default: return false
+        }
         guard let volume = clients[session.id]?.volume, volume.journal == nil else { return false }
         let (staged, context) = (volume.staged, node.commandContext(session, as: nil))
         if !progress.session.holdsVersion {
-            guard staged.tree.isLargeCopy(copy, objects: node.settings.largeChangeRecords) else { return false }
+            guard staged.tree.isLargeTreeChange(change, objects: node.settings.largeChangeRecords) else { return false }
             progress.session.holdVersion()
             _ = update(session.id) { $0.isChangingVersion = true }
         }
-        let job = try node.compute(Step(.compute), isLarge: true, &progress) { () -> (NamespaceTree, NamespaceState, FilesResult) in
+        let job = try node.compute(Step(.compute), isLarge: true, &progress) { () -> (NamespaceTree, NamespaceState, NamespaceResult) in
             var state = staged
-            let result = FilesResult(state.apply(copy, context: context))
+            let result = state.apply(change, context: context)
             return (staged.tree, state, result)
         }
         let (before, after, result) = job
         // A store that was already in flight has changed the tree.
         guard before.records.isIdentical(to: staged.tree.records) else { return false }
-        if case .failed(let failure) = result { throw .failure(failure.about(operation)) }
-        _ = update(session.id) { ($0.staged, $0.changes) = (after, $0.changes + 1) }
+        // A removal that stops at its limit has changed the tree, although its caller gets an error.
+        if result.error == nil { _ = update(session.id) { ($0.staged, $0.changes) = (after, $0.changes + 1) } }
+        if case .failed(let failure) = FilesResult(result) { throw .failure(failure.about(operation)) }
         return true
     }
 

@@ -127,6 +127,8 @@ package enum Mutant: String, CaseIterable, Sendable {
     case locateIgnoresStaged = "locate-ignores-staged"
     /// A cutover copies its source while it is only draining, so open files can still commit.
     case cutoverWhileDraining = "cutover-while-draining"
+    /// A clone's seed counts as durable a minute before it is.
+    case seedAcknowledgedEarly = "seed-acknowledged-early"
 
     /// Most alter the stand-in for disks, or were pinned with it.
     package var needsStandIn: Bool { self != .marksLost }
@@ -150,7 +152,7 @@ package enum Mutant: String, CaseIterable, Sendable {
             .renameInTwo, .callsNeverExpire, .restoreKeepsNewer, .cutoverWhileDraining:
             .linearizability
         case .snapshotWithoutLastEntry, .commitAlone, .ackBeforeAppend, .returningReplicaForgets: .convergence
-        case .snapshotCutsLog, .holesInLog: .format
+        case .snapshotCutsLog, .holesInLog, .seedAcknowledgedEarly: .format
         case .lockRefused: .liveness
         case .noRelays, .stallsIgnored: .expectation
         }

@@ -22,6 +22,8 @@ extension Simulator {
         case .persist(let token, let writes): world.persist(token, writes, node)
         case .saveSnapshot(let group, let metadata, let machine): world.saveSnapshot(group, metadata, machine, node)
         case .sendSnapshot(let group, let to, let metadata): world.sendSnapshot(group, metadata, node, World.index(of: to))
+        case .saveSeed(let group, let seed, let token): world.saveSeed(seed, of: group, token, node)
+        case .sendSeed(let group, let to, let seed): world.sendSeed(seed, of: group, node, World.index(of: to))
         case .removeGroup(let group, let state): world.remove(group, leaving: state, node)
         case .stageWrite(let stage, let offset, let buffer, _, let token): world.stageWrite(stage, offset, buffer, token, node)
         case .stageBatch(let stage, let buffer, _, let token): world.stageWrite(stage, PackedContent.stageOffset, buffer, token, node)

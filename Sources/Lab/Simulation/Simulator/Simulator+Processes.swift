@@ -46,8 +46,10 @@ extension Simulator {
         world.statistics.restarts += 1
         let host = world.hosts[node]
         host.ledger.noteRestart(from: restored)
+        let later = World.postponeLargeReplicas(of: &restored)
         host.state = world.makeState(node, host.region, host.clock, host.program, host.level, store: host.store, restored: restored)
         start(node)
+        for loaded in later { world.complete(.loaded(loaded), node, after: Int64(world.chance.below(2_000)) * 1_000_000) }
     }
 
     mutating func ends(_ node: Int, _ life: UInt32) {

@@ -15,6 +15,7 @@ struct GroupLog {
     var hardState = HardState()
     var entries: [RaftEntry] = []
     var snapshot: (metadata: SnapshotMetadata, machine: GroupMachine)?
+    var seeds: [GroupMachine] = []
 
     mutating func write(_ persist: RaftPersist) {
         if let from = persist.truncateFrom { entries.removeAll { $0.index >= from } }
@@ -28,6 +29,7 @@ struct GroupLog {
     mutating func save(_ metadata: SnapshotMetadata, _ machine: GroupMachine) {
         guard metadata.index > snapshot?.metadata.index ?? 0 else { return }
         snapshot = (metadata, machine)
+        if !machine.acceptsSeeds { seeds = [] }
         entries.removeAll { $0.index <= metadata.index }
     }
 }
@@ -131,6 +133,7 @@ struct Disk {
                 hard.votedFor = nil
                 hard.term = max(log.entries.last?.term ?? 0, log.snapshot?.metadata.term ?? 0)
             }
+            out.seeds += log.seeds.map { (id, $0) }
             out.groups.append(
                 (
                     id,

@@ -109,6 +109,11 @@ extension World {
         _ from: Int, _ to: Int, _ epoch: UInt32, _ group: GroupID, _ metadata: SnapshotMetadata, _ machine: GroupMachine
     ) {
         guard hosts[to].isUp, connections[link(from, to)].epoch == epoch else { return }
+        guard !hosts[to].ask({ $0.isLoading(group) }) else {
+            let refused = Event.snapshotSent(group, to: hosts[to].id, ok: false)
+            transmit(to, from, bytes: 80, isBulk: false, .event(node: from, life: hosts[from].life, refused))
+            return
+        }
         // The sender has heard from this machine's earlier disk. The live transport refuses to connect to another data directory.
         guard !hosts[to].isReplaced || hosts[to].ask({ !$0.recoveryReport.replicas.isEmpty }) else { return }
         storage(to)?.begin(.snapshot(group, metadata, machine, isReceived: true))
@@ -139,6 +144,56 @@ extension World {
             if mutant == .snapshotCutsLog { log.entries.removeAll { $0.index > metadata.index } }
             log.save(metadata, machine)
         }
+    }
+
+    // MARK: Seeds
+
+    mutating func saveSeed(_ seed: GroupMachine, of group: GroupID, _ token: WaitToken, _ node: Int) {
+        storage(node)?.begin(.seed(group, seed))
+        if mutant == .seedAcknowledgedEarly { complete(.seedSaved(group, token, failure: nil), node, after: 0) }
+        let delay = mutant == .seedAcknowledgedEarly ? 60_000_000_000 : diskDelay(node, bytes: seed.approximateBytes) * 2
+        after(delay, .seedSaved(node: node, life: hosts[node].life, group, seed, token))
+    }
+
+    mutating func seedSaved(_ seed: GroupMachine, of group: GroupID, _ token: WaitToken, _ node: Int, _ life: UInt32) {
+        guard hosts[node].isUp, hosts[node].life == life else { return }
+        var failure: String?
+        if let result = storage(node)?.finish(.seed(group, seed)) {
+            if !result.isDone { failure = result.reason }
+        } else if hosts[node].disk.isFull {
+            failure = "the disk is full"
+        } else {
+            if hosts[node].disk.groups[group] == nil { hosts[node].disk.groups[group] = GroupLog() }
+            _ = hosts[node].disk.groups.update(group) { $0.seeds.append(seed) }
+        }
+        complete(.seedSaved(group, token, failure: failure), node, after: 0)
+    }
+
+    mutating func sendSeed(_ seed: GroupMachine, of group: GroupID, _ from: Int, _ to: Int) {
+        guard hosts.indices.contains(to) else { return }
+        let epoch = connections[link(from, to)].epoch
+        transmit(from, to, bytes: seed.approximateBytes, isBulk: true, .seedArrived(from: from, to: to, epoch: epoch, group, seed))
+    }
+
+    mutating func seedArrived(_ seed: GroupMachine, of group: GroupID, _ from: Int, _ to: Int, _ epoch: UInt32) {
+        guard hosts[to].isUp, connections[link(from, to)].epoch == epoch else { return }
+        complete(.seedReceived(group, storage(to)?.transfer(seed, of: group) ?? seed), to, after: 0)
+    }
+
+    // MARK: Starting
+
+    /// Takes the replicas with stored pages out of what a node starts with, as a live node does with large ones, and returns them.
+    static func postponeLargeReplicas(of restored: inout NodeState.Restored) -> [NodeState.Restored] {
+        let large = restored.groups.filter { $0.2?.isPaged == true || !restored.seeds(of: $0.0).isEmpty }
+        let later = large.map { group in
+            var one = NodeState.Restored(groups: [group])
+            one.seeds = restored.seeds.filter { $0.0 == group.0 }
+            return one
+        }
+        let ids = large.map { $0.0 }
+        restored.groups.removeAll { ids.contains($0.0) }
+        (restored.seeds, restored.loading) = ([], ids)
+        return later
     }
 }
 

@@ -28,6 +28,8 @@ struct World {
         indirect case snapshotSaved(node: Int, life: UInt32, GroupID, SnapshotMetadata, GroupMachine)
         indirect case snapshotArrived(from: Int, to: Int, epoch: UInt32, GroupID, SnapshotMetadata, GroupMachine)
         indirect case snapshotStored(from: Int, to: Int, life: UInt32, GroupID, SnapshotMetadata, GroupMachine)
+        indirect case seedArrived(from: Int, to: Int, epoch: UInt32, GroupID, GroupMachine)
+        indirect case seedSaved(node: Int, life: UInt32, GroupID, GroupMachine, WaitToken)
         /// A process ends by itself, and is started again.
         case ends(node: Int, life: UInt32)
         /// The process of a node that has left ends. After the faults it is started again.

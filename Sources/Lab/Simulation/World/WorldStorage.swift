@@ -44,6 +44,8 @@ package protocol WorldStorage: AnyObject {
     func finish(_ work: WorldWork) -> WorldWorkResult
     /// The newest snapshot that the disk has, read back.
     func snapshot(of group: GroupID) -> (SnapshotMetadata, GroupMachine)?
+    /// A state with stored pages as this machine assembles it, from the pages that it has and those that a peer sends.
+    func transfer(_ machine: GroupMachine, of group: GroupID) -> GroupMachine
 
     // Chunks.
 
@@ -109,6 +111,7 @@ package enum WorldWork {
     /// Chunks with their bytes; `areCopies`: another node sent them.
     case chunks([(id: ChunkID, bytes: [UInt8])], areCopies: Bool)
     case snapshot(GroupID, SnapshotMetadata, GroupMachine, isReceived: Bool)
+    case seed(GroupID, GroupMachine)
 }
 
 package struct WorldWorkResult {

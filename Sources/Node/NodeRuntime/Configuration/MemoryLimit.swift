@@ -1,13 +1,8 @@
 import Glibc
+import NodeCore
 
 /// The memory that this process may use: the machine's, or less if a cgroup or `ATOLL_MEMORY_BYTES` limits it.
 enum MemoryLimit {
-    /// Memory budgeted for each file: its metadata, with a share of old versions, the retained log and everything else in the process.
-    private static let bytesPerFile: UInt64 = 1_024
-    /// The peak for each file while one commit adds them all, and the peak of the largest commit that the log accepts.
-    private static let peakBytesPerFile: UInt64 = 3_072
-    private static let largestCommitBytes: UInt64 = 4 << 30
-
     /// 0, for no limit, if the memory cannot be determined.
     static func defaultFileLimit() -> UInt64 {
         let pages = UInt64(clamping: sysconf(Int32(_SC_PHYS_PAGES)))
@@ -17,15 +12,15 @@ enum MemoryLimit {
         return fileLimit(memory: min(machine, declared > 0 ? declared : .max, ofCgroups(read: text) ?? .max))
     }
 
-    /// Leaves enough memory to commit either all files at once, or as many as one commit can hold.
-    static func fileLimit(memory: UInt64) -> UInt64 {
-        max(memory / peakBytesPerFile, (memory - min(memory, largestCommitBytes)) / bytesPerFile)
-    }
+    static func fileLimit(memory: UInt64) -> UInt64 { MemoryBudget.files(in: memory) }
 
     /// The lowest limit of this process's cgroup and its ancestors, in cgroup v2 or v1. `read` returns the text of a file.
-    static func ofCgroups(read: (String) -> String?) -> UInt64? {
-        var limits: [UInt64] = []
-        for line in (read("/proc/self/cgroup") ?? "").split(separator: "\n") {
+    static func ofCgroups(read: (String) -> String?) -> UInt64? { cgroups(read: read).map(\.limit).min() }
+
+    /// The cgroups of a process that have a limit.
+    static func cgroups(of process: String = "self", read: (String) -> String?) -> [(directory: String, limit: UInt64, isV2: Bool)] {
+        var limited: [(directory: String, limit: UInt64, isV2: Bool)] = []
+        for line in (read("/proc/\(process)/cgroup") ?? "").split(separator: "\n") {
             // hierarchy:controllers:path; v2 lists no controllers.
             let fields = line.split(separator: ":", maxSplits: 2, omittingEmptySubsequences: false)
             guard fields.count == 3, fields[1].isEmpty || fields[1].split(separator: ",").contains("memory") else { continue }
@@ -34,19 +29,19 @@ enum MemoryLimit {
             let names: [String] = fields[2].split(separator: "/").map { String($0) }
             // The root counts too: in a container it is the container's own cgroup.
             for depth in 0...names.count {
-                let parts: [String] = [root] + Array(names.prefix(depth)) + [file]
-                let value = read(parts.joined(separator: "/"))?.split(separator: "\n").first
-                if let value, let limit = UInt64(value) { limits.append(limit) }
+                let directory = ([root] + Array(names.prefix(depth))).joined(separator: "/")
+                let value = read(directory + "/" + file)?.split(separator: "\n").first
+                if let value, let limit = UInt64(value) { limited.append((directory, limit, fields[1].isEmpty)) }
             }
         }
-        return limits.min()
+        return limited
     }
 
-    private static func text(_ path: String) -> String? {
+    static func text(_ path: String) -> String? {
         guard let file = fopen(path, "re") else { return nil }
         defer { fclose(file) }
-        var buffer = [UInt8](repeating: 0, count: 65_536)
-        let count = Int(fread(&buffer, 1, 65_536, file))
-        return String(decoding: buffer[..<count], as: UTF8.self)
+        return withUnsafeTemporaryAllocation(byteCount: 65_536, alignment: 1) { buffer in
+            String(decoding: buffer[..<Int(fread(buffer.baseAddress, 1, buffer.count, file))], as: UTF8.self)
+        }
     }
 }

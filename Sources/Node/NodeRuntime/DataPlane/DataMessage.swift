@@ -29,6 +29,10 @@ enum DataMessage {
     case readRanges(token: UInt64, [Extent])
     /// If `ok`, the attachment has all requested bytes, verified and uncompressed.
     case ranges(token: UInt64, ok: Bool)
+    /// The attachment is the next piece from a `PageSender`. `metadata` is that of a snapshot, or empty for a seed. Requires feature level 24.
+    case pages(token: UInt64, GroupID, metadata: [UInt8], offset: UInt64)
+    /// The attachment is the `PageReceiver`'s answer.
+    case pagesReceived(token: UInt64, ok: Bool, done: Bool)
 }
 
 extension DataMessage: XDRCodable {
@@ -85,6 +89,17 @@ extension DataMessage: XDRCodable {
             writer.write(UInt32(10))
             writer.write(token)
             writer.write(ok)
+        case .pages(let token, let group, let metadata, let offset):
+            writer.write(UInt32(11))
+            writer.write(token)
+            writer.write(group)
+            writer.write(opaque: metadata)
+            writer.write(offset)
+        case .pagesReceived(let token, let ok, let done):
+            writer.write(UInt32(12))
+            writer.write(token)
+            writer.write(ok)
+            writer.write(done)
         }
     }
 
@@ -108,6 +123,9 @@ extension DataMessage: XDRCodable {
         case 8: self = .snapshotReceived(token: token, ok: try reader.bool(), done: try reader.bool())
         case 9: self = .readRanges(token: token, try reader.array(limit: Self.limit))
         case 10: self = .ranges(token: token, ok: try reader.bool())
+        case 11:
+            self = .pages(token: token, try reader.value(), metadata: Array(try reader.opaque(limit: 1 << 20)), offset: try reader.uint64())
+        case 12: self = .pagesReceived(token: token, ok: try reader.bool(), done: try reader.bool())
         default: throw .badValue(what: "data message", value: UInt64(kind))
         }
     }

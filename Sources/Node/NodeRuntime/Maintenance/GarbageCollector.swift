@@ -4,6 +4,7 @@ import NodeAPI
 import NodeCore
 import Placement
 import Primitives
+import ReplicaStorage
 import Storage
 import Synchronization
 
@@ -46,7 +47,7 @@ final class GarbageCollector: Sendable {
 
     var status: CollectionStatus { state.withLock { $0.status } }
 
-    func start(_ data: DataPlane, log: WriteAheadLog) -> CollectionStatus {
+    func start(_ data: DataPlane, log: WriteAheadLog, snapshots: SnapshotExchange) -> CollectionStatus {
         let starts = state.withLock { state -> Bool in
             guard !state.isRunning else {
                 state.isRequestedAgain = true
@@ -57,11 +58,11 @@ final class GarbageCollector: Sendable {
             state.status.phase = .collecting
             return true
         }
-        if starts { Task { [self] in await run(data, log) } }
+        if starts { Task { [self] in await run(data, log, snapshots) } }
         return status
     }
 
-    private func run(_ data: DataPlane, _ log: WriteAheadLog) async {
+    private func run(_ data: DataPlane, _ log: WriteAheadLog, _ snapshots: SnapshotExchange) async {
         var baseline: ChunkStatistics?
         while true {
             var failure: String?
@@ -72,6 +73,7 @@ final class GarbageCollector: Sendable {
                 try await sweep(data)
                 try await compact(since: before)
                 try await eraseRemovedGroups(from: log)
+                await eraseRemovedGroups(from: snapshots)
             } catch {
                 failure = error.message
             }
@@ -221,6 +223,15 @@ final class GarbageCollector: Sendable {
             (try? await onStore { _ throws(StorageError) in log.isErasing }) == false
         }
         if !isDone { warn("the log still holds entries of removed file systems; the node rewrites it when the disk has space") }
+    }
+
+    /// A segment that a clone still uses can hold pages of a volume that has left this region.
+    private func eraseRemovedGroups(from snapshots: SnapshotExchange) async {
+        guard await loop.read({ $0.mayHaveBeenExcluded }) else { return }
+        let isDone: Bool = await withCheckedContinuation { continuation in
+            snapshots.perform { continuation.resume(returning: (try? $0.eraseRemovedGroups()) == true) }
+        }
+        if !isDone { warn("page segments still hold metadata of removed file systems; check the disk, and run `atoll gc` again") }
     }
 
     /// Runs a blocking call of the store off the cooperative pool.

@@ -21,7 +21,8 @@ final class Maintenance: Sendable {
     /// `decayed` is called after chunks were found that are to be fetched anew; `touchStages` once in each `touchSpan`, `measured` every 30 s.
     /// `scrubPause` lies between two rounds of scrubbing: a small store would be read again every few seconds.
     init(
-        store: ChunkStore, scrubBytesPerSecond: UInt64, scrubPause: Duration, touchSpan: Duration, logger: Logger,
+        store: ChunkStore, snapshots: SnapshotExchange, scrubBytesPerSecond: UInt64, scrubPause: Duration, touchSpan: Duration,
+        logger: Logger,
         touchStages: @escaping @Sendable () -> Void,
         decayed: @escaping @Sendable () -> Void, measured: @escaping @Sendable (DiskSpace) -> Void
     ) {
@@ -30,6 +31,7 @@ final class Maintenance: Sendable {
         let steps = DispatchSource.makeTimerSource(queue: queue)
         nonisolated(unsafe) var count = 0
         nonisolated(unsafe) var calmUntil = Self.calm
+        let pages = PageScrubber(pause: scrubPause, logger: logger)
         steps.schedule(deadline: .now() + .seconds(Self.period), repeating: .seconds(Self.period), leeway: .seconds(1))
         steps.setEventHandler {
             count += 1
@@ -41,6 +43,8 @@ final class Maintenance: Sendable {
                 let reclaimed = try store.compact(budget: Self.compactionBytes)
                 if reclaimed.freedBytes > 0 { logger.info("disk space reclaimed", metadata: ["bytes": "\(reclaimed.freedBytes)"]) }
             }
+            snapshots.maintain()
+            if count > Self.calm { snapshots.perform { pages.step($0, budget: budget) } }
             guard count > calmUntil else { return }
             Self.attempt("scrub", logger) { () throws(StorageError) in
                 let step = try store.scrub(budget: budget)

@@ -27,12 +27,12 @@ package final class ReplicaRepair: Sendable {
             }
             directory = try DataDirectory(path, identity: identity)
             recovered = try LogCheck.recover(directory.log, identity: identity)
-            let snapshots = SnapshotStore(reading: directory.snapshots)
+            let snapshots = try ReplicaSnapshots(reading: directory.snapshots)
             var damages: [ReplicaDamage] = []
             var sound: [RecoveredGroup] = []
             for group in recovered {
                 do {
-                    if group.compactedIndex > 0 || group.snapshot != nil { _ = try ReplicaStorage.snapshot(group, snapshots) }
+                    _ = try ReplicaStorage.state(of: group, snapshots)
                     sound.append(group)
                 } catch let damage as ReplicaDamage {
                     damages.append(damage)
@@ -40,7 +40,7 @@ package final class ReplicaRepair: Sendable {
             }
             self.damages = damages
             let catalog = sound.filter { $0.group == .catalog }
-            let machines = StoredMachines(try NodeParts.restore(catalog, snapshots))
+            let machines = StoredMachines(try ReplicaLoader.restore(catalog, snapshots))
             var names: [GroupID: FilesystemRecord] = [:]
             for damage in damages { names[damage.group] = machines.catalog.filesystem(of: damage.group) }
             self.names = names
@@ -63,7 +63,7 @@ package final class ReplicaRepair: Sendable {
                     "group \(damage.group): the other node has applied \(snapshot.index) entries, and the log here starts after entry \(group.compactedIndex); wait until it has caught up, or name another node"
                 )
             }
-            _ = try GroupMachine(snapshot: content, group: damage.group)
+            let acceptsSeeds = try GroupMachine(snapshot: content, group: damage.group).acceptsSeeds
             let snapshots = try SnapshotStore(directory.snapshots)
             var kept: String?
             for finding in try snapshots.destroyed(damage.group) { kept = try snapshots.setAside(finding) }
@@ -71,6 +71,8 @@ package final class ReplicaRepair: Sendable {
             try writer.write(content)
             _ = try writer.finish()
             try record(snapshot, group)
+            // The clone is unfinished on the other node too. Its seed may be the damaged file, and is requested again if it is needed.
+            if acceptsSeeds { try snapshots.deleteSeeds(damage.group, keepsFiles: true) }
             return kept
         } catch {
             throw error as? NodeStartError ?? NodeStartError("\(error)")

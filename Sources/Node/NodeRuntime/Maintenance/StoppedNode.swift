@@ -1,5 +1,6 @@
 package import NodeCore
 package import Primitives
+import ReplicaStorage
 import Storage
 
 /// The data directory of a node that does not run, held so that it does not start meanwhile, and read
@@ -18,7 +19,7 @@ package final class StoppedNode: Sendable {
             directory = try DataDirectory(path, identity: identity)
             node = identity.node
             let recovered = try LogCheck.recover(directory.log, identity: identity)
-            machines = StoredMachines(try NodeParts.restore(recovered, SnapshotStore(reading: directory.snapshots)))
+            machines = StoredMachines(try ReplicaLoader.restore(recovered, ReplicaSnapshots(reading: directory.snapshots)))
         } catch {
             throw error as? NodeStartError ?? NodeStartError("\(error)")
         }

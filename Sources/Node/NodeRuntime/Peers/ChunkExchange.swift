@@ -257,7 +257,8 @@ final class ChunkExchange: Sendable {
             end(token, ok: ok)
         case .fetch(let token, let chunks): answerFetch(token, chunks, to: node)
         case .fetched(let token, let chunks, let frames): fetched(token, chunks, frames: frames, attachment, from: node)
-        case .snapshot, .snapshotReceived, .readRanges, .ranges: preconditionFailure("snapshots and ranges have their own exchanges")
+        case .snapshot, .snapshotReceived, .pages, .pagesReceived, .readRanges, .ranges:
+            preconditionFailure("snapshots and ranges have their own exchanges")
         }
     }
 

@@ -141,6 +141,9 @@ final class PinExchange: Sendable {
     /// Waits until only sessions hold uncommitted chunks. Returns why that is not so, or an empty string.
     private func settle(_ positions: [LogPosition]) async -> String {
         let loop = self.loop
+        guard await pollUntil(within: Self.settleLimit, { await loop.read { !$0.isLoading } }) else {
+            return "is still loading its replicas"
+        }
         let requests = await loop.read { $0.chunkRequests }
         let haveEnded = await pollUntil(within: Self.settleLimit) { await loop.read { $0.haveEnded(requests) } }
         guard haveEnded else { return "has a slow request in flight" }

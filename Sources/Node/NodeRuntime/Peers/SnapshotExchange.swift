@@ -10,11 +10,13 @@ import Synchronization
 import Transport
 
 /// Snapshots: saved from a copy of the state machine, streamed to replicas that are too far behind,
-/// one piece a round trip, checked by digest, and taken up whole or not at all.
+/// one piece a round trip, checked by digest, and taken up whole or not at all. Those with stored pages travel through `PageExchange`.
+/// One worker makes all changes to the snapshots, in the order of the calls.
 final class SnapshotExchange: Sendable {
     private static let pieceBytes = 4 << 20
 
-    private let snapshots: SnapshotStore
+    let snapshots: ReplicaSnapshots
+    private let pages: PageExchange
     private let log: WriteAheadLog
     private let network: PeerNetwork
     private let worker: BoundedExecutor
@@ -43,8 +45,10 @@ final class SnapshotExchange: Sendable {
     private let state = Mutex(State())
 
     init(
-        snapshots: SnapshotStore, log: WriteAheadLog, network: PeerNetwork, logger: Logger, post: @escaping @Sendable (Event) -> Void
+        snapshots: ReplicaSnapshots, log: WriteAheadLog, network: PeerNetwork, logger: Logger,
+        hasSpareMemory: @escaping @Sendable () -> Bool = { true }, post: @escaping @Sendable (Event) -> Void
     ) {
+        pages = PageExchange(snapshots: snapshots, network: network, logger: logger, hasSpareMemory: hasSpareMemory, post: post)
         self.snapshots = snapshots
         self.log = log
         self.network = network
@@ -56,14 +60,52 @@ final class SnapshotExchange: Sendable {
     func save(_ group: GroupID, _ metadata: SnapshotMetadata, _ machine: GroupMachine) {
         worker.run { [self] in
             do throws(StorageError) {
-                let size = try ReplicaStorage.saveMeasuring(group, metadata, machine, in: snapshots) { () throws(StorageError) in
-                    try record(group, metadata)
-                }
-                post(.snapshotSaved(group, metadata, ok: size != nil, bytes: size ?? 0))
+                let size = try snapshots.save(group, metadata, machine) { () throws(StorageError) in try record(group, metadata) }
+                // Pages that were new to this snapshot say little about the next, beyond a point.
+                post(.snapshotSaved(group, metadata, ok: size != nil, bytes: size.map { $0.content + min($0.pages, 64 << 20) } ?? 0))
             } catch {
                 logger.warning("a snapshot cannot be saved", metadata: ["group": "\(group)", "error": "\(error)"])
                 post(.snapshotSaved(group, metadata, ok: false))
             }
+            collect()
+        }
+    }
+
+    func saveSeed(_ seed: GroupMachine, of group: GroupID, token: WaitToken) {
+        worker.run { [self] in
+            do throws(StorageError) {
+                guard isHere(group) else { throw .closed(path: snapshots.files.folder(of: group)) }
+                try snapshots.saveSeed(seed, of: group)
+                post(.seedSaved(group, token, failure: nil))
+            } catch {
+                logger.warning("a clone's metadata cannot be saved", metadata: ["group": "\(group)", "error": "\(error)"])
+                post(.seedSaved(group, token, failure: "\(error)"))
+                collect()
+            }
+        }
+    }
+
+    func sendSeed(_ seed: GroupMachine, of group: GroupID, to node: NodeID) {
+        worker.run { [self] in pages.sendSeed(seed, of: group, to: node) }
+    }
+
+    /// Whether the group's files may change: it is neither being deleted nor being loaded.
+    private func isHere(_ group: GroupID) -> Bool { state.withLock { $0.ending[group] == nil } && !snapshots.isLoading(group) }
+
+    private func collect() {
+        do throws(StorageError) { try snapshots.collect() } catch {
+            logger.warning("unused metadata pages cannot be freed", metadata: ["error": "\(error)"])
+        }
+    }
+
+    /// Runs `body` on the worker. `body` may call anything of the snapshots.
+    func perform(_ body: @escaping @Sendable (ReplicaSnapshots) -> Void) { worker.run { [self] in body(snapshots) } }
+
+    /// Call every few seconds. It also frees the pages that had to wait for a load, or for disk space.
+    func maintain() {
+        worker.run { [self] in
+            pages.expire()
+            try? snapshots.collect()
         }
     }
 
@@ -94,6 +136,8 @@ final class SnapshotExchange: Sendable {
     func delete(_ group: GroupID) {
         worker.run { [self] in
             state.withLock { $0.arriving.removeValue(forKey: group) }?.writer.abort()
+            pages.forget(group)
+            defer { collect() }
             do throws(StorageError) {
                 try snapshots.deleteAll(group)
             } catch {
@@ -108,9 +152,10 @@ final class SnapshotExchange: Sendable {
 
     func send(_ group: GroupID, to node: NodeID, _ metadata: SnapshotMetadata) {
         worker.run { [self] in
-            guard let info = (try? snapshots.latest(group)) ?? nil else {
-                post(.snapshotSent(group, to: node, ok: false))
-                return
+            guard let (info, roots) = (try? snapshots.latest(group)) ?? nil else { return post(.snapshotSent(group, to: node, ok: false)) }
+            if info.pagedSize != nil {
+                guard let manifest = try? snapshots.files.load(info) else { return post(.snapshotSent(group, to: node, ok: false)) }
+                return pages.send(PageSender(manifest: manifest, roots: roots), of: group, metadata: info.meta, to: node)
             }
             let token = state.withLock { state in
                 let token = state.next
@@ -127,7 +172,7 @@ final class SnapshotExchange: Sendable {
         let count = Int(min(UInt64(Self.pieceBytes), going.info.length - going.offset))
         let message = DataMessage.snapshot(
             token: token, going.group, metadata: going.info.meta, offset: going.offset, total: going.info.length, going.info.digest)
-        guard let bytes = try? snapshots.read(going.info, at: going.offset, count: count),
+        guard let bytes = try? snapshots.files.read(going.info, at: going.offset, count: count),
             case .accepted = network.send(to: going.node, lane: .bulk, header: message.frameHeader, attachment: ByteBuffer(bytes: bytes))
         else {
             finish(token, ok: false)
@@ -144,6 +189,7 @@ final class SnapshotExchange: Sendable {
     func lost(_ peer: NodeID) {
         let tokens = state.withLock { $0.outgoing.filter { $0.value.node == peer }.map(\.key) }
         for token in tokens { finish(token, ok: false) }
+        worker.run { [self] in pages.lost(peer) }
     }
 
     func received(_ message: DataMessage, from node: NodeID, attachment: ByteBuffer?) {
@@ -158,7 +204,31 @@ final class SnapshotExchange: Sendable {
                 let answer = DataMessage.snapshotReceived(token: token, ok: outcome != nil, done: outcome == true)
                 _ = network.send(to: node, lane: .control, header: answer.frameHeader, attachment: nil)
             }
+        case .pagesReceived(let token, let ok, let done): worker.run { [self] in pages.answered(token, ok: ok, done: done, attachment) }
+        case .pages(let token, let group, let metadata, let offset):
+            worker.run { [self] in
+                pages.arrived(attachment, token: token, of: group, at: offset, from: node, isAllowed: isHere(group)) { machine in
+                    guard metadata.isEmpty else { return install(machine, of: group, metadata) }
+                    post(.seedReceived(group, machine))
+                    return true
+                }
+            }
         default: preconditionFailure("no message of snapshots")
+        }
+    }
+
+    /// Stores a snapshot that has arrived as pages, and hands it to the node.
+    private func install(_ machine: GroupMachine, of group: GroupID, _ encoded: [UInt8]) -> Bool {
+        guard let metadata = try? SnapshotMetadata(xdr: encoded) else { return false }
+        defer { collect() }
+        do throws(StorageError) {
+            guard try snapshots.save(group, metadata, machine, record: { () throws(StorageError) in try record(group, metadata) }) != nil
+            else { return false }
+            post(.snapshotReceived(group, metadata, machine))
+            return true
+        } catch {
+            logger.warning("a snapshot cannot be installed", metadata: ["group": "\(group)", "error": "\(error)"])
+            return false
         }
     }
 
@@ -169,9 +239,9 @@ final class SnapshotExchange: Sendable {
     ) -> Bool? {
         do throws(StorageError) {
             if offset == 0 {
-                guard let metadata = try? SnapshotMetadata(xdr: encoded), state.withLock({ $0.ending[group] == nil }) else { return nil }
+                guard let metadata = try? SnapshotMetadata(xdr: encoded), isHere(group) else { return nil }
                 state.withLock { $0.arriving[group] }?.writer.abort()
-                let writer = try snapshots.begin(group, index: metadata.index, term: metadata.term, meta: encoded)
+                let writer = try snapshots.files.begin(group, index: metadata.index, term: metadata.term, meta: encoded)
                 state.withLock { $0.arriving[group] = Arriving(token: token, writer: writer, metadata: metadata) }
             }
             guard let arriving = state.withLock({ $0.arriving[group] }), arriving.token == token, arriving.writer.written == offset else {
@@ -182,7 +252,7 @@ final class SnapshotExchange: Sendable {
             state.withLock { $0.arriving[group] = nil }
             let info = try arriving.writer.finish(expecting: digest)
             let machine: GroupMachine
-            switch try ReplicaStorage.load(info, from: snapshots) {
+            switch try snapshots.load(info) {
             case .success(let loaded): machine = loaded
             case .failure(let error):
                 logger.error("a received snapshot cannot be read", metadata: ["group": "\(group)", "error": "\(error)"])

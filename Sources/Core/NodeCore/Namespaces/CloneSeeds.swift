@@ -1,0 +1,84 @@
+import Namespace
+package import Primitives
+
+/// What the log says of a clone's tree. The tree itself, the *seed*, travels beside the log as pages.
+package struct SeedName: Hashable, Sendable, XDRCodable {
+    /// The length of a command that has only this.
+    private static var commandBytes: Int { 68 }
+
+    /// `GroupMachine.digest` of the seed.
+    let digest: Digest
+    /// Identifies the request, as `CommitInfo.session` of the clone's first version does.
+    let request: UInt64
+    let files: UInt64
+
+    package init(digest: Digest, request: UInt64, files: UInt64) {
+        self.digest = digest
+        self.request = request
+        self.files = files
+    }
+
+    /// Nil unless the payload of a file system's entry installs a seed. Cheap enough for every entry.
+    init?(in payload: [UInt8]) {
+        guard payload.count == Self.commandBytes, case .adoptSeed(let name)? = (try? FilesCommand(xdr: payload))?.body else { return nil }
+        self = name
+    }
+
+    package func encode(to writer: inout XDRWriter) {
+        writer.write(digest)
+        writer.write(request)
+        writer.write(files)
+    }
+
+    package init(from reader: inout XDRReader) throws(XDRError) {
+        self.init(digest: try reader.value(), request: try reader.uint64(), files: try reader.uint64())
+    }
+}
+
+/// The seeds of one replica. There is more than one only if a clone was attempted again.
+struct CloneSeeds {
+    enum Storage: Equatable {
+        case saving(WaitToken)
+        case failed(String, at: Instant)
+        case durable
+    }
+
+    struct Seed {
+        let digest: Digest
+        let machine: GroupMachine
+        var storage: Storage
+    }
+
+    private var seeds: [Seed] = []
+    /// The last request to a peer.
+    private(set) var requested: (digest: Digest, at: Instant)?
+    /// An index at or after the entry that has installed a seed.
+    private var installedBy: UInt64?
+
+    var isEmpty: Bool { seeds.isEmpty }
+    var all: [GroupMachine] { seeds.map(\.machine) }
+    var durable: [GroupMachine] { seeds.isEmpty ? [] : seeds.filter { $0.storage == .durable }.map(\.machine) }
+    subscript(digest: Digest) -> Seed? { seeds.first { $0.digest == digest } }
+
+    mutating func restore(_ machine: GroupMachine) { seeds.append(Seed(digest: machine.digest, machine: machine, storage: .durable)) }
+    mutating func noteRequest(for digest: Digest, now: Instant) { requested = (digest, now) }
+
+    mutating func beginSaving(_ machine: GroupMachine, token: WaitToken) {
+        let digest = machine.digest
+        seeds.removeAll { $0.digest == digest }
+        seeds.append(Seed(digest: digest, machine: machine, storage: .saving(token)))
+    }
+
+    /// The token of a removed predecessor of this replica matches nothing.
+    mutating func endSaving(_ token: WaitToken, as storage: Storage) {
+        for index in seeds.indices where seeds[index].storage == .saving(token) { seeds[index].storage = storage }
+    }
+
+    /// Call once the replica has its tree. Followers may request a seed for as long as its entry is in the log, which begins at
+    /// `firstIndex`. Returns the seeds that it has dropped.
+    mutating func drop(applied: UInt64, firstIndex: UInt64) -> [Seed] {
+        let index = installedBy ?? applied
+        installedBy = index
+        return firstIndex > index ? exchange(&seeds, with: []) : []
+    }
+}

@@ -1,0 +1,113 @@
+import Catalog
+import Consensus
+import FileAPI
+import Namespace
+import Primitives
+
+/// Brings a clone's seed to its replicas.
+///
+/// A replica that may need a seed appends the entry that names it only once the seed is durable on its own disk. Whoever has the entry
+/// can therefore apply it, also after a restart, and Raft's guarantees cover the seed. The leader requests it from the proposer, and a
+/// follower from the leader; until then the proposal or the append is simply repeated.
+enum SeedExchange {
+    private static var requestPause: Duration { .seconds(1) }
+    private static var savePause: Duration { .seconds(5) }
+
+    private static func missingSeed(for payload: [UInt8], in group: GroupID, _ node: NodeServices) -> SeedName? {
+        guard group != .catalog, let name = SeedName(in: payload) else { return nil }
+        return node.groups.with(group, { $0.machine.acceptsSeeds && $0.seeds[name.digest]?.storage != .durable }) == true ? name : nil
+    }
+
+    /// The leader's answer to a proposal that it cannot append yet; nil if it can.
+    static func postpone(_ envelope: [UInt8], for group: GroupID, by who: ProposalTable.Proposer, _ node: inout NodeServices) -> Answer? {
+        guard let name = missingSeed(for: envelope, in: group, node) else { return nil }
+        let (label, origin) = node.withRecord(of: group) { ($0.label, $0.options.origin) } ?? ("\(group)", nil)
+        let here = node.nodeName(node.settings.id)
+        func refusal(_ cause: String, _ hint: String) -> Answer {
+            .failed(FileFailure(.noSpace, operation: "clone", object: label, cause: "node '\(here)' \(cause)", hint: hint))
+        }
+        let seed = node.groups.with(group) { $0.seeds[name.digest] } ?? nil
+        if case .failed(let reason, _)? = seed?.storage { return refusal("cannot store its metadata (\(reason))", "check that node") }
+        let hasSource = origin.flatMap(node.group(of:)).map(node.groups.contains) ?? false
+        if seed == nil, !hasSource, node.groups.with(group, { $0.seeds.requested?.digest }) != name.digest,
+            !node.memory.holds(files: name.files)
+        {
+            return refusal("has too little free memory for \(name.files) files", "add memory, or clone to the nodes of the source")
+        }
+        if case .call(let proposer, _, _) = who { obtain(name.digest, of: group, from: proposer, &node) }
+        return .notLeader(nil)
+    }
+
+    /// Ends each append before the first entry whose seed is missing.
+    static func withholdEntriesWithoutSeed(in batch: inout RaftBatch, from leader: NodeID, _ node: inout NodeServices) {
+        for position in batch.items.indices.reversed() {
+            let group = batch.items[position].group
+            guard case .append(var append) = batch.items[position].message,
+                let first = append.entries.firstIndex(where: { $0.kind == .command && missingSeed(for: $0.payload, in: group, node) != nil }
+                ),
+                let name = SeedName(in: append.entries[first].payload)
+            else { continue }
+            obtain(name.digest, of: group, from: leader, &node)
+            append.entries.removeSubrange(first...)
+            // The answer to an empty append would have the leader resend the entry at once, instead of after its next heartbeat.
+            if first == 0 { batch.items.remove(at: position) } else { batch.items[position].message = .append(append) }
+        }
+    }
+
+    private static func obtain(_ digest: Digest, of group: GroupID, from peer: NodeID, _ node: inout NodeServices) {
+        guard let seeds = node.groups.with(group, { $0.seeds }) else { return }
+        if let seed = seeds[digest] {
+            if case .failed(_, let time) = seed.storage, time + savePause <= node.now { save(seed.machine, of: group, &node) }
+            return
+        }
+        if let last = seeds.requested, node.now < last.at + requestPause { return }
+        let now = node.now
+        _ = node.groups.update(group) { $0.seeds.noteRequest(for: digest, now: now) }
+        if peer != node.settings.id {
+            node.send(.call(CallID(0), .seed(group, digest)), to: peer, about: nil)
+        } else if let seed = find(digest, of: group, node) {
+            save(seed, of: group, &node)
+        }
+    }
+
+    /// Looks in the replica, and in the clones that this node is making.
+    private static func find(_ digest: Digest, of group: GroupID, _ node: NodeServices) -> GroupMachine? {
+        var known: [GroupMachine] = node.groups.with(group) { $0.seeds.all } ?? []
+        known += node.requests.order.compactMap { node.requests.peek($0)?.progress.clone?.seed }
+        let filesystem: FilesystemID? = node.withRecord(of: group) { $0.id }
+        return known.first { $0.filesystem == filesystem && $0.digest == digest }
+    }
+
+    static func serve(_ digest: Digest, of group: GroupID, to peer: NodeID, _ node: inout NodeServices) {
+        guard node.region(of: peer).map(node.scope(of: group).mayHold) == true, let seed = find(digest, of: group, node) else { return }
+        node.emit(.sendSeed(group, to: peer, seed))
+    }
+
+    static func receive(_ seed: GroupMachine, for group: GroupID, _ node: inout NodeServices) {
+        let digest = seed.digest
+        let isWanted = node.groups.with(group) {
+            $0.machine.acceptsSeeds && $0.seeds.requested?.digest == digest && $0.seeds[digest] == nil
+        }
+        if isWanted == true { save(seed, of: group, &node) } else { node.discard(seed) }
+    }
+
+    private static func save(_ seed: GroupMachine, of group: GroupID, _ node: inout NodeServices) {
+        let token = node.requests.makeToken()
+        _ = node.groups.update(group) { $0.seeds.beginSaving(seed, token: token) }
+        node.emit(.saveSeed(group, seed, token))
+    }
+
+    static func saved(_ token: WaitToken, of group: GroupID, failure: String?, _ node: inout NodeServices) {
+        let storage: CloneSeeds.Storage = failure.map { .failed($0, at: node.now) } ?? .durable
+        _ = node.groups.update(group) { $0.seeds.endSaving(token, as: storage) }
+    }
+
+    /// Call after the log was compacted.
+    static func dropUnneededSeeds(of group: GroupID, _ node: inout NodeServices) {
+        guard node.groups.with(group, { !$0.seeds.isEmpty && !$0.machine.acceptsSeeds }) == true,
+            let first = node.groups.raft.status(group)?.firstIndex
+        else { return }
+        let dropped = node.groups.update(group) { $0.seeds.drop(applied: $0.applied, firstIndex: first) } ?? []
+        if !dropped.isEmpty { node.discard(dropped.map(\.machine)) }
+    }
+}

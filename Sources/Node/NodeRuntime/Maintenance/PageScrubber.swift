@@ -1,0 +1,31 @@
+import Logging
+import ReplicaStorage
+import Storage
+
+/// Verifies the page segments at a bounded rate, so that corruption is repaired from memory before a restart needs the pages.
+///
+/// A start verifies every page, so the position need not survive it. Only the worker of `SnapshotExchange` calls it.
+final class PageScrubber: @unchecked Sendable {
+    private let pause: Duration
+    private let logger: Logger
+    /// The bytes that may be read; negative after a segment that was larger.
+    private var credit = 0
+    private var nextRound = ContinuousClock.now
+
+    /// `pause` is the time between two rounds.
+    init(pause: Duration, logger: Logger) { (self.pause, self.logger) = (pause, logger) }
+
+    func step(_ snapshots: ReplicaSnapshots, budget: Int) {
+        guard nextRound <= .now else { return }
+        credit = min(credit, 0) + budget
+        do throws(StorageError) {
+            while credit > 0 {
+                guard let step = try snapshots.scrub() else { return nextRound = .now + pause }
+                credit -= max(step.bytes, 64 << 10)
+                if let damage = step.repaired { logger.warning("a page segment was repaired", metadata: ["damage": "\(damage)"]) }
+            }
+        } catch {
+            logger.warning("a damaged page segment cannot be repaired", metadata: ["error": "\(error)"])
+        }
+    }
+}

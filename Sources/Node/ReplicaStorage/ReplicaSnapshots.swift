@@ -1,0 +1,215 @@
+package import Consensus
+package import Namespace
+package import NodeCore
+package import Primitives
+package import Storage
+import Synchronization
+
+/// The space that a node's page segments take.
+package struct PageUsage: Hashable, Sendable {
+    package let pages: Int
+    package let segments: Int
+    package let bytes: Int
+    package let liveBytes: Int
+}
+
+/// The result of verifying one page segment.
+package struct PageScrubStep: Sendable {
+    package let bytes: Int
+    /// The damage that was found and repaired.
+    package let repaired: StorageError?
+}
+
+/// The snapshots and seeds of a node's replicas, with the pages that they refer to.
+///
+/// A snapshot becomes durable in this order: its pages, its manifest, and the log record that names it. Only then are its predecessors
+/// deleted. A manifest *holds* its pages for as long as the log could name it.
+///
+/// Calls block. `load` may run on any thread; the other calls that change something must not overlap.
+package final class ReplicaSnapshots: Sendable {
+    private struct Hold {
+        /// Nil for a seed.
+        let index: UInt64?
+        let name: String
+        let roots: [Digest]
+    }
+
+    private struct State {
+        var holds: [GroupID: [Hold]] = [:]
+        /// The groups of the log that have not been loaded; nil before the log is known.
+        var unloaded: Set<GroupID>?
+    }
+
+    package let files: SnapshotStore
+    let pages: PageStore
+    private let isReadOnly: Bool
+    private let mutant: StorageMutant?
+    private let state = Mutex(State())
+
+    package init(_ directory: String, system: any FileSystem = .posix, segmentBytes: Int = 32 << 20, mutant: StorageMutant? = nil)
+        throws(StorageError)
+    {
+        files = try SnapshotStore(directory, system: system, mutant: mutant)
+        pages = try PageStore(files.pages, segmentBytes: segmentBytes)
+        (isReadOnly, self.mutant) = (false, mutant)
+    }
+
+    /// Loading changes no file.
+    package init(reading directory: String) throws(StorageError) {
+        files = SnapshotStore(reading: directory)
+        pages = try PageStore(files.pages, segmentBytes: 0)
+        (isReadOnly, mutant) = (true, nil)
+    }
+
+    package var usage: PageUsage { pages.usage }
+    package func page(at address: Digest) -> AddressedPage? { pages.page(at: address) }
+    package func isLoading(_ group: GroupID) -> Bool { state.withLock { $0.unloaded?.contains(group) == true } }
+
+    // MARK: Loading
+
+    /// Call once, with all groups of the log, before `load`. No page is freed until each of them has been loaded.
+    package func beginLoading(_ recovered: [RecoveredGroup]) throws(StorageError) {
+        // The node stopped while it deleted these groups. Their pages will be freed, so a returning replica must not find their seeds.
+        let needed = Set(recovered.filter { $0.snapshot != nil || !$0.entries.isEmpty }.map(\.group))
+        for group in try files.groups() where !isReadOnly && !needed.contains(group) {
+            if try files.hasSeeds(group) { try files.deleteSeeds(group) }
+        }
+        state.withLock { $0.unloaded = Set(recovered.map(\.group)) }
+    }
+
+    func endLoading(_ group: GroupID) { _ = state.withLock { $0.unloaded?.remove(group) } }
+
+    /// Decodes a file while reading it, so that it is never in memory as a whole. Throws if it or one of its pages is unreadable or
+    /// corrupt; returns a failure if all is intact and cannot be decoded.
+    package func load(_ info: SnapshotInfo) throws(StorageError) -> Result<GroupMachine, MachineSnapshotError> {
+        let reader = SnapshotReader(info, in: files)
+        var (loader, roots) = (PageStore.Loader(pages), [Digest]())
+        var failure: StorageError?
+        func root(_ reference: PageReference) -> AddressedPage? {
+            roots.append(reference.address)
+            do throws(StorageError) { return try loader.tree(reference) } catch { failure = error }
+            return nil
+        }
+        let decoded = Result { () throws(MachineSnapshotError) in
+            try GroupMachine(
+                snapshotLength: Int(clamping: info.length), group: info.group, pages: info.pagedSize == nil ? nil : root, read: reader.read)
+        }
+        // A corrupt manifest names pages that do not exist, so its own error comes first.
+        try reader.finish()
+        if let failure { throw failure }
+        if case .success = decoded, !roots.isEmpty {
+            pages.retain(roots)
+            hold(Hold(index: info.name.hasSuffix(".seed") ? nil : info.index, name: info.name, roots: roots), for: info.group)
+        }
+        return decoded
+    }
+
+    // MARK: Saving
+
+    /// Writes a snapshot, has `record` append it to the log, and then deletes older ones. Returns the bytes of its content and of the
+    /// pages that it has added, or nil if `record` says that the group has left this node.
+    package func save(_ group: GroupID, _ metadata: SnapshotMetadata, _ machine: GroupMachine, record: () throws(StorageError) -> Bool)
+        throws(StorageError) -> (content: UInt64, pages: UInt64)?
+    {
+        let written = try write(machine, of: group, index: metadata.index) { () throws(StorageError) in
+            try files.begin(group, index: metadata.index, term: metadata.term, meta: metadata.xdrBytes, pagedSize: machine.pagedSize)
+        }
+        if mutant == .pagesFreedEarly {
+            release(group) { $0.index.map { $0 < metadata.index } == true }
+            try collect()
+        }
+        // After an error the record may still become durable, so the hold stays.
+        guard try record() else { return nil }
+        // The log begins with this snapshot now, so the save has succeeded. The next one deletes what this one cannot.
+        try? deletePredecessors(of: group, before: metadata.index, withSeeds: !machine.acceptsSeeds)
+        return written
+    }
+
+    private func deletePredecessors(of group: GroupID, before index: UInt64, withSeeds: Bool) throws(StorageError) {
+        try files.deleteOlder(group, than: index)
+        release(group) { $0.index.map { $0 < index } == true }
+        guard withSeeds, state.withLock({ $0.holds[group]?.contains { $0.index == nil } == true }) else { return }
+        try files.deleteSeeds(group)
+        release(group) { $0.index == nil }
+    }
+
+    package func saveSeed(_ seed: GroupMachine, of group: GroupID) throws(StorageError) {
+        guard let size = seed.pagedSize else { throw .invalid(operation: "save a seed", what: "it has no pages") }
+        _ = try write(seed, of: group, index: nil) { () throws(StorageError) in try files.beginSeed(seed.digest, of: group, pagedSize: size)
+        }
+    }
+
+    private func write(_ machine: GroupMachine, of group: GroupID, index: UInt64?, begin: () throws(StorageError) -> SnapshotWriter)
+        throws(StorageError) -> (content: UInt64, pages: UInt64)
+    {
+        let writer = try begin()
+        let roots = machine.roots
+        let bytes = try pages.save(roots, of: group)
+        do throws(StorageError) {
+            try machine.encodeSnapshot(asManifest: machine.isPaged) { (piece) throws(StorageError) in try writer.write(piece) }
+        } catch {
+            pages.release(roots.map(\.address))
+            throw error
+        }
+        // The file may get its name although this fails, and replace one that the log names. It then has that one's state.
+        if !roots.isEmpty { hold(Hold(index: index, name: writer.name, roots: roots.map(\.address)), for: group) }
+        _ = try writer.finish()
+        return (writer.written, UInt64(bytes))
+    }
+
+    /// Takes over one reference to each root.
+    private func hold(_ new: Hold, for group: GroupID) {
+        release(group) { $0.name == new.name && $0.roots == new.roots }
+        state.withLock { $0.holds[group, default: []].append(new) }
+    }
+
+    private func release(_ group: GroupID, where isReleased: (Hold) -> Bool) {
+        let holds = state.withLock { $0.holds[group] ?? [] }
+        let kept = holds.filter { !isReleased($0) }
+        state.withLock { $0.holds[group] = kept.isEmpty ? nil : kept }
+        for hold in holds where isReleased(hold) { pages.release(hold.roots) }
+    }
+
+    // MARK: Sending
+
+    /// The newest snapshot that can be sent, and the roots of its trees if it is a manifest. A manifest that the log did not name at
+    /// the start may have lost its pages.
+    package func latest(_ group: GroupID) throws(StorageError) -> (info: SnapshotInfo, roots: [AddressedPage])? {
+        let holds = state.withLock { $0.holds[group] ?? [] }
+        for info in try files.list(group).reversed() {
+            guard info.pagedSize != nil else { return (info, []) }
+            if let hold = holds.last(where: { $0.name == info.name }) { return (info, hold.roots.compactMap(pages.page)) }
+        }
+        return nil
+    }
+
+    // MARK: Freeing
+
+    /// Call once the log has forgotten the group.
+    package func deleteAll(_ group: GroupID) throws(StorageError) {
+        if try files.hasSeeds(group) { try files.deleteSeeds(group) }
+        try files.deleteAll(group)
+        release(group) { _ in true }
+    }
+
+    /// Deletes the seeds of a replica whose snapshot has its tree.
+    func dropSeeds(_ group: GroupID) throws(StorageError) { if !isReadOnly, try files.hasSeeds(group) { try files.deleteSeeds(group) } }
+
+    private var mayFree: Bool { !isReadOnly && (state.withLock { $0.unloaded?.isEmpty == true } || mutant == .pagesFreedWhileLoading) }
+
+    /// Frees the memory and the disk space of the pages that no snapshot holds. Call it after a save, a deletion and the last load.
+    package func collect() throws(StorageError) { if mayFree { try pages.collect() } }
+
+    /// Also removes every remaining page of the groups that have left this node, except those that a clone shares. Returns false
+    /// if it has to wait for a load.
+    package func eraseRemovedGroups() throws(StorageError) -> Bool {
+        guard mayFree else { return false }
+        try pages.collect()
+        let present = Set(try files.groups())
+        try pages.erase { !present.contains($0) }
+        return true
+    }
+
+    /// Verifies the next page segment, and repairs it from memory. Returns nil at the end of a round.
+    package func scrub() throws(StorageError) -> PageScrubStep? { mayFree ? try pages.scrub() : nil }
+}
