@@ -228,15 +228,15 @@ test-s3: python-environment
 	./Tests/S3Tests/tools.sh $(SCRATCH)/s3-tools
 	S3_TOOLS=$(abspath $(SCRATCH))/s3-tools $(PYTEST) Tests/S3Tests $(PYTEST_ARGS)
 
-# Rolling upgrades under writes: from the first release, from a later one with its mounts connected, and from the latest during a move.
-# Builds those releases unless OLD_ATOLL, PREVIOUS_ATOLL and RELEASED_ATOLL name their programs.
+# Rolling upgrades under writes: from the first release, from a later one with its mounts connected, and from the latest during a move
+# and with large file systems. Builds those releases unless OLD_ATOLL, PREVIOUS_ATOLL and RELEASED_ATOLL name their programs.
 test-upgrade: $(if $(and $(OLD_ATOLL),$(PREVIOUS_ATOLL),$(RELEASED_ATOLL)),,toolchain) python-environment
 	old=$(or $(OLD_ATOLL),$$(./Tests/CI/build-old-release.sh 308976d $(SCRATCH)/first-release)) && \
 	    OLD_ATOLL=$$old $(PYTEST) --capture no Tests/OperatorTests/rolling_upgrade.py Tests/OperatorTests/spread_upgrade.py
 	previous=$(or $(PREVIOUS_ATOLL),$$(./Tests/CI/build-old-release.sh 25298706 $(SCRATCH)/previous-release)) && \
 	    PREVIOUS_ATOLL=$$previous $(PYTEST) --capture no Tests/OperatorTests/mounted_upgrade.py
 	released=$(or $(RELEASED_ATOLL),$$(./Tests/CI/build-old-release.sh 3f1ecfda $(SCRATCH)/latest-release)) && \
-	    RELEASED_ATOLL=$$released $(PYTEST) --capture no Tests/OperatorTests/moving_upgrade.py
+	    RELEASED_ATOLL=$$released $(PYTEST) --capture no Tests/OperatorTests/moving_upgrade.py Tests/OperatorTests/paged_upgrade.py
 
 python-environment:
 	./Tests/CI/python-environment.sh $(SCRATCH)/sdk

@@ -105,13 +105,14 @@ class Deployment:
             wait_for(node.is_ready)
         return self
 
-    def join(self, region, host=None):
-        """Starts a node with a new id, whose seeds are the running nodes."""
+    def join(self, region, host=None, **settings):
+        """Starts a node with a new id, whose seeds are the running nodes. `settings` are keys of the `node` section."""
         first, number = self.nodes[0], len(self.nodes) + 1
         node = Node(self.directory / f"node-{number}", number, host or f"{first.host.rpartition('.')[0]}.{number}")
         node.region = region
         atoll("ca", "issue", self.authority, node.directory, "--node", number, "--host", node.host)
         node.config = self._config(node, [other for other in self.nodes if other.is_running])
+        node.config["node"] |= settings
         self.nodes.append(node)
         node.start()
         wait_for(node.is_ready)
