@@ -95,5 +95,7 @@ def wait_until_loaded(node):
 def kill_and_restart_all(world):
     world.kill()
     world.start().wait_for_members()
+    wait_for(lambda: {row["state"] for row in world.json("status")["nodes"]} == {"ready"}, timeout=120)
     for node in world.nodes:
+        assert "loading" not in httpx.get(f"http://{node.address}/readyz", timeout=60, **PLAIN_HTTP).text
         wait_until_loaded(node)

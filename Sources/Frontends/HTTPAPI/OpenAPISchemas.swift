@@ -36,6 +36,7 @@ enum OpenAPISchemas {
             "version": {"type": "string"}, "state": {"enum": ["starting", "ready", "halted", "draining"]}, "pid": {"type": "integer"},
             "uptime_s": {"type": "number"}, "data_dir": {"type": "string"}, "endpoints": {"$ref": "#/components/schemas/Endpoints"},
             "feature_level": {"type": "integer"}, "supported_feature_level": {"type": "integer"}, "cluster_id": {"type": "string"},
+            "loading": {"type": "boolean"},
             "certificate_expiry_s": {"type": "object", "properties": {"node": {"type": "integer"}, "ca": {"type": ["integer", "null"]},
                 "https": {"type": "integer"}}},
             "outages": {"type": "array", "items": {"$ref": "#/components/schemas/Outage"}},

@@ -81,6 +81,7 @@ struct ClusterExamination {
             let log = cluster.local.map { "see \($0.directory.log(row.node.name))" } ?? "see the journal on its host"
             return switch row.state {
             case "stopped": Finding(.wrong, what, "not running; start it with `atoll up`, and \(log)")
+            case "loading": Finding(.doubtful, what, "loading its large replicas; do not restart another node yet")
             case "paused": Finding(.wrong, what, "paused by a signal (pid \(row.pid ?? 0)); resume it with `atoll fault heal`")
             // Its address may be one that only its own network knows.
             case "no answer, seen alive": Finding(.doubtful, what, "alive, but unreachable from this host")

@@ -11,7 +11,7 @@ package enum StatusRows {
     package struct Row: Sendable, JSONEncodable {
         package var node: ClusterFile.Node
         package var pid: Int?
-        /// `ready`, `starting`, `halted`, `draining`, `paused`, `stopped`, `refuses the token`, `no answer`.
+        /// `ready`, `starting`, `loading`, `halted`, `draining`, `paused`, `stopped`, `refuses the token`, `no answer`.
         package var state: String
         /// `active`, `draining` or `drained`; nil where no node could be asked.
         package var data: String?
@@ -41,6 +41,9 @@ package enum StatusRows {
 
     package static let refused = "refuses the token"
 
+    /// A node that is loading does not vote for those replicas yet, so a rolling restart must wait for it.
+    static func state(of report: NodeReport) -> String { report.state == "ready" && report.isLoading ? "loading" : report.state }
+
     // MARK: A cluster elsewhere
 
     /// Nodes that can not be asked from here are as the node that was named sees them.
@@ -53,7 +56,7 @@ package enum StatusRows {
                 node: node, pid: nil, state: "no answer, seen \(member?.status ?? "never")", data: known?.state,
                 endpoints: known?.endpoints ?? [], dataDirectory: nil)
             guard let report = reports.first(where: { $0.node.id == node.id })?.answer else { return row }
-            (row.pid, row.state, row.groups, row.dataDirectory) = (report.process, report.state, report.groups, report.dataDirectory)
+            (row.pid, row.state, row.groups, row.dataDirectory) = (report.process, state(of: report), report.groups, report.dataDirectory)
             (row.outages, row.content, row.partialFaults) = (report.outages, report.content, report.partialFaults)
             row.timeline = report.timeline
             row.endpoints = report.endpoints.sorted { $0.name < $1.name }
@@ -98,7 +101,7 @@ package enum StatusRows {
         let client = APIClient(address: http, token: token, options: options)
         do {
             let report = try await Bounded.run(.seconds(2)) { try await client.status() }
-            row.state = report.state
+            row.state = state(of: report)
             row.groups = report.groups
             (row.outages, row.content, row.partialFaults) = (report.outages, report.content, report.partialFaults)
             row.timeline = report.timeline

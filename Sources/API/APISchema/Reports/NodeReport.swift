@@ -11,6 +11,8 @@ package struct NodeReport: Sendable, Hashable {
     package var version: String
     /// `starting`, `ready`, `halted`, `draining`.
     package var state: String
+    /// Whether the node serves, but is still reading large replicas from its disk.
+    package var isLoading = false
     package var process: Int
     package var uptimeSeconds: Double
     package var dataDirectory: String
@@ -98,6 +100,7 @@ extension NodeReport: JSONEncodable {
             $0.field("region", region.name)
             $0.field("cluster", cluster)
             if let clusterID { $0.field("cluster_id", clusterID) }
+            $0.field("loading", isLoading)
             $0.field("version", version)
             $0.field("state", state)
             $0.field("pid", process)
@@ -123,6 +126,7 @@ extension NodeReport: JSONEncodable {
             endpoints: try json.endpoints("endpoints"),
             groups: try json.rows("groups") { json throws(FileFailure) in try GroupReport(json: json) })
         clusterID = json["cluster_id"]?.text
+        isLoading = try json.bool("loading")
         featureLevel = json["feature_level"]?.uint64
         supportedFeatureLevel = json["supported_feature_level"]?.uint64
         certificateExpiry = json["certificate_expiry_s"].flatMap { CertificateExpiry(json: $0) }

@@ -170,7 +170,7 @@ extension NodeReport {
         featureLevel = UInt64(status.featureLevel.rawValue)
         supportedFeatureLevel = UInt64(status.supportedFeatureLevel.rawValue)
         certificateExpiry = status.certificateExpiry
-        clusterID = status.clusterID
+        (clusterID, isLoading) = (status.clusterID, status.isLoading)
     }
 }
 

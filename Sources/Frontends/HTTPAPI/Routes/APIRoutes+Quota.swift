@@ -57,7 +57,8 @@ extension APIRoutes {
 
     static func noReplica(of id: FilesystemID) -> FileFailure {
         FileFailure(
-            .unavailable, operation: "measure", object: id.description, cause: "this node holds no replica of the \(id.kind.noun)",
+            .unavailable, operation: "measure", object: id.description,
+            cause: "this node holds no replica of the \(id.kind.noun), or is still loading it",
             hint: "use a node that does")
     }
 }
