@@ -15,11 +15,14 @@ import Testing
         ChunkReference(id: Digest(words: (UInt64(number) &* 0x9E37_79B9_7F4A_7C15, 0, 0, 0)), length: 100)
     }
 
-    /// File number n has 1,000 extents, all of chunk n.
+    private func chunks(ofFiles files: Range<Int>) -> [ChunkReference] { (files.lowerBound * 50..<files.upperBound * 50).map { chunk($0) } }
+
+    /// Each file has 1,000 extents that alternate among 50 chunks. A page's summary lists fewer, so a walk must read the records.
     private func state(files: Int) throws -> NamespaceState {
         var state = NamespaceState(settings: NamespaceSettings(salt: 1), time: time)
         for number in 0..<files {
-            let extents = (0..<1_000).map { Extent(offset: UInt64($0) * 100, length: 50, chunk: chunk(number), chunkOffset: 0) }
+            let own = chunks(ofFiles: number..<number + 1)
+            let extents = (0..<1_000).map { Extent(offset: UInt64($0) * 100, length: 50, chunk: own[$0 % 50], chunkOffset: 0) }
             let put = PutFile(path: Array("f\(number)".utf8), content: FileContent(extents: extents, size: 100_000))
             _ = try state.apply(.putFile(put), context: CommandContext(time: time)).get()
         }
@@ -33,22 +36,22 @@ import Testing
         pins.begin([(group, tree, nil), (group, tree, nil)], interval: .seconds(10), now: start)
         var late = pins
         let first = pins.nextTurn(now: start)[group]
-        #expect(first == (0..<9).map { chunk($0) })
+        #expect(first == chunks(ofFiles: 0..<8))
         #expect(!pins.isDue(now: start + .seconds(10)))
         let second = pins.nextTurn(now: start)[group]
-        #expect(second == [chunk(8), chunk(9)])
+        #expect(second?.count == 150 && second.map(Set.init) == Set(chunks(ofFiles: 7..<10)))
         #expect(!pins.isWalking, "two sessions with one tree share a walk")
         #expect(!pins.isDue(now: start + .seconds(9)) && pins.isDue(now: start + .seconds(10)))
 
         let all = late.nextTurn(now: start + .seconds(11))[group]
-        #expect(all == (0..<10).map { chunk($0) })
+        #expect(all == chunks(ofFiles: 0..<10))
     }
 
     @Test func aFillScansSharedChunksOnce() throws {
         let state = try state(files: 10)
         var fill = GroupFill(plan: 1, nodes: 1, state, replacing: nil)
         let portion = fill.scanNext()
-        #expect(portion == [chunk(0), chunk(1), chunk(2)])
+        #expect(portion == chunks(ofFiles: 0..<2))
         while fill.scanNext() != nil {}
         #expect(!fill.needsTurn)
     }
@@ -57,8 +60,8 @@ import Testing
         let outlook = ContentSurvey.Outlook(layout: Placement.Layout(plan: 1, nodes: 1), absent: [])
         var survey = ContentSurvey(number: 1, try state(files: 10), applied: 1, outlook, suspects: nil, now: .zero)
         let portion = survey.nextPortion()
-        #expect(portion == [chunk(0), chunk(1), chunk(2)] && !survey.isScanned)
-        survey.add(ContentSurvey.Tally(lacking: [chunk(0).id, chunk(9).id]))
+        #expect(portion == chunks(ofFiles: 0..<2) && !survey.isScanned)
+        survey.add(ContentSurvey.Tally(lacking: [chunk(0).id, chunk(9 * 50).id]))
         let (first, second) = (survey.countFiles(), survey.countFiles())
         #expect(first == nil && second == 2)
     }
