@@ -14,6 +14,8 @@ extension Simulator {
         for host in lost where !host.isRetired { retire(host.index) }
         let survivors = world.hosts.filter { !$0.isReplaced && $0.life > 0 }
         guard survivors.allSatisfy({ $0.isUp && !world.isAsleep($0.index) }) else { return "all survivors to answer" }
+        // A real node refuses every step meanwhile, because its report would lack replicas.
+        guard !survivors.contains(where: { host in host.ask { $0.isLoading } }) else { return "all survivors to load their replicas" }
         let ids = lost.map(\.id)
         for host in survivors where host.disk.fenced != ids && !host.disk.isFull {
             host.disk.fenced = ids
