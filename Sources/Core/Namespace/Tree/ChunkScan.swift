@@ -4,9 +4,8 @@ package import Primitives
 /// of every version kept, those that conflicts pin included. For the marks of garbage collection, and to
 /// find what is missing.
 ///
-/// It holds the state as it was and gives references in portions, so marking can be spread over time:
-/// what is written after it began must be marked by whoever writes it. A chunk may come several
-/// times; of a version only what the next newer one does not have at the same place.
+/// It scans a snapshot of the state in batches, so writers must mark the chunks that they add after it begins. It may return a chunk
+/// more than once. For each version, it returns only the extents that differ from the next newer version.
 package struct ChunkScan: Sendable {
     /// What opening a page takes from a budget; each chunk takes 1.
     private static var pageCost: Int { 4 }

@@ -6,9 +6,9 @@ import Primitives
 
 /// Brings a clone's seed to its replicas.
 ///
-/// A replica that may need a seed appends the entry that names it only once the seed is durable on its own disk. Whoever has the entry
-/// can therefore apply it, also after a restart, and Raft's guarantees cover the seed. The leader requests it from the proposer, and a
-/// follower from the leader; until then the proposal or the append is simply repeated.
+/// A replica that may need a seed appends the entry that names it only once the seed is durable on its own disk. Every replica with the
+/// entry can therefore apply it, also after a restart, and Raft's guarantees cover the seed. The leader requests it from the proposer, and
+/// a follower from the leader; until then the proposal or the append is simply repeated.
 enum SeedExchange {
     private static var requestPause: Duration { .seconds(1) }
     private static var savePause: Duration { .seconds(5) }
