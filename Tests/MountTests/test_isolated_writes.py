@@ -61,9 +61,12 @@ def test_a_waiting_commit_does_not_block_other_writers(cluster, volume, faults, 
     (point / "staged").write_bytes(b"staged")
     faults.isolate(LOCAL)
     arguments = ["sync"] if command == "sync" else [cluster.program, "volume", "commit"]
-    with started(faults, *arguments, point) as commit, started(faults, "sh", "-ec", WRITE_LOGS, point) as writer:
-        wait_for(lambda: writer.poll() is not None)
-        assert (writer.returncode, commit.poll()) == (0, None)
+    with opened_files() as open_file:
+        # During fsync of a directory, the kernel blocks lookups of its uncached names. It never evicts the name of an open directory.
+        open_file(point / "logs", os.O_PATH)
+        with started(faults, *arguments, point) as commit, started(faults, "sh", "-ec", WRITE_LOGS, point) as writer:
+            wait_for(lambda: writer.poll() is not None)
+            assert (writer.returncode, commit.poll()) == (0, None)
     assert commit.returncode == 0 and volume.published()["staged"] == b"staged"
     cluster.cli("unmount", point)
     assert volume.published() == {"staged": b"staged"} | {f"logs/{name}": b"line\n" for name in "123"}
