@@ -25,7 +25,7 @@ import Testing
     func mutantIsCaught(mutant: StorageMutant) {
         // These need rare histories. Their searches start near the first seed that has one.
         let first: [StorageMutant: UInt64] = [
-            .packNumberReused: 1_780, .packRetiredEarly: 235, .objectDeletedEarly: 80, .claimNotRenewed: 128,
+            .packNumberReused: 1_780, .packRetiredEarly: 365, .objectDeletedEarly: 80, .claimNotRenewed: 128, .pagesFreedEarly: 242,
         ]
         for seed in first[mutant, default: 1]...2_000 {
             guard let violation = StorageRun.run(seed: seed, mutant: mutant).violations.first else { continue }
@@ -36,7 +36,7 @@ import Testing
     }
 
     /// Seeds that once found something (docs/internals/simulation.md#storage).
-    @Test(arguments: [5, 9, 20, 38, 57, 58, 182, 277, 1552, 1717, 1785, 4382, 4502, 9_971_158] as [UInt64])
+    @Test(arguments: [5, 9, 20, 38, 57, 58, 182, 277, 1552, 1717, 1785, 4382, 4502, 7139, 9_971_158] as [UInt64])
     func whatWasFoundIsMended(seed: UInt64) {
         let result = StorageRun.run(seed: seed)
         #expect(result.violations.isEmpty, "atoll simulate storage --seed \(seed): \(result.violations)")

@@ -150,7 +150,12 @@ struct BucketRun {
 
     /// Converts the packs that predate the key, and looks for any chunk's bytes or hash in the bucket.
     private mutating func requireEncryption(_ store: ChunkStore, _ record: inout RunRecorder) throws(StorageError) {
-        while try !store.compact(budget: 4 << 10).isIdle { try drain(store) }
+        var steps = 0
+        while try !store.compact(budget: 4 << 10).isIdle {
+            steps += 1
+            guard steps < 1_000 else { return record.violate("compaction never becomes idle") }
+            try drain(store)
+        }
         try drain(store)
         for index in held.indices { try read(index, store, &record) }
         for (key, object) in bucket.objects.sorted(by: { $0.key < $1.key }) {

@@ -125,7 +125,9 @@ extension ChunkStore {
             let hasDead = erases ? length > row.liveBytes + UInt64(PackHeader.size) : Self.hasDeadBytes(row, length: length)
             guard number <= thoroughUpTo, hasDead else { return }
         } else {
-            guard length > row.liveBytes, length - row.liveBytes >= options.hollowBytes,
+            // If the header counted as dead, each copy of a tiny chunk would be sealed alone, and merged again without end.
+            let needed = row.liveBytes + UInt64(PackHeader.size)
+            guard length > needed, length - needed >= options.hollowBytes,
                 Double(row.liveBytes) / Double(length) < options.fragmentationThreshold
             else { return }
         }
