@@ -70,11 +70,51 @@ internal import Synchronization
     package let address = CachedObject()
     /// An aggregate over the page's entries.
     package let summary = CachedObject()
+    /// The `LeafSource` of a stored leaf. It is never cleared, because such a leaf is never changed in place.
+    package let source = CachedObject()
 
     @usableFromInline init() {}
+
+    @usableFromInline var hasSource: Bool { source.object != nil }
 
     @usableFromInline func clear() {
         address.clear()
         summary.clear()
+    }
+}
+
+/// Whether a leaf's entries are in memory, and how many threads are copying them. No operation waits.
+@usableFromInline struct Residency: ~Copyable, Sendable {
+    private static var resident: UInt32 { 1 }
+    private static var used: UInt32 { 2 }
+    private static var reader: UInt32 { 4 }
+
+    private let word: Atomic<UInt32>
+
+    @usableFromInline init(isResident: Bool) { word = Atomic(isResident ? Self.resident : 0) }
+
+    var isResident: Bool { word.load(ordering: .acquiring) & Self.resident != 0 }
+
+    /// Returns true if the entries are in memory. They then stay there until `unpin`.
+    func pin() -> Bool {
+        let old = word.wrappingAdd(Self.reader, ordering: .acquiring).oldValue
+        guard old & Self.resident != 0 else {
+            unpin()
+            return false
+        }
+        if old & Self.used == 0 { word.bitwiseOr(Self.used, ordering: .relaxed) }
+        return true
+    }
+
+    func unpin() { word.wrappingSubtract(Self.reader, ordering: .releasing) }
+
+    /// Publishes entries that have been stored in the leaf.
+    func admit() { word.bitwiseOr(Self.resident | Self.used, ordering: .releasing) }
+
+    /// Returns true if the caller may drop the entries: no thread has pinned them since the last call.
+    func revoke() -> Bool {
+        if word.compareExchange(expected: Self.resident, desired: 0, ordering: .acquiring).exchanged { return true }
+        word.bitwiseAnd(~Self.used, ordering: .relaxed)
+        return false
     }
 }

@@ -11,7 +11,7 @@
     @usableFromInline var attachments: [[UInt8]] = []
     @usableFromInline package var count = 0
 
-    @inlinable init() {}
+    @inlinable package init() {}
 
     /// The bytes that the buffer and the table of attachments take, for measurements.
     package var allocatedBytes: Int { buffer.capacity + attachments.capacity * MemoryLayout<[UInt8]>.stride }

@@ -56,7 +56,7 @@ extension SortedMap {
         /// Skips the run of entries that have the same bytes in both leaves. Returns whether there were any.
         @inlinable mutating func skipEqualEntries() -> Bool {
             let (a, b) = (old.path[old.path.count - 1], new.path[new.path.count - 1])
-            let (left, right) = (a.page.entries, b.page.entries)
+            let (left, right) = (old.leaf, new.leaf)
             let limit = Swift.min(left.count - a.index, right.count - b.index)
             var run = 0
             while run < limit, left.hasSameBytes(at: a.index + run, as: right, at: b.index + run) { run += 1 }
@@ -123,6 +123,8 @@ extension SortedMap {
         }
         @usableFromInline var path: [(page: Page, index: Int, low: Key?)] = []
         @usableFromInline var head: Head
+        /// The entries of the last leaf that was opened.
+        @usableFromInline var leaf = PackedEntries()
 
         @inlinable init(_ root: Page) { head = .page(root, low: nil) }
 
@@ -130,6 +132,7 @@ extension SortedMap {
         @inlinable mutating func open() {
             guard case .page(let page, let low) = head else { preconditionFailure("only a page is opened") }
             path.append((page, 0, low))
+            if page.height == 0 { leaf = page.entries }
             settle()
         }
 
@@ -144,28 +147,23 @@ extension SortedMap {
         }
 
         /// The key of the entry at the head.
-        @inlinable var key: Key {
-            let top = path[path.count - 1]
-            return top.page.key(at: top.index)
-        }
+        @inlinable var key: Key { leaf.read(at: path[path.count - 1].index) { Key(unpacking: &$0) } }
 
         /// Negative, zero or positive as `key` is before, at or after the entry at the head.
         @inlinable func compare(_ key: Key) -> Int {
-            let top = path[path.count - 1]
-            return top.page.entries.read(at: top.index) { key.compare(toPacked: &$0) }
+            leaf.read(at: path[path.count - 1].index) { key.compare(toPacked: &$0) }
         }
 
         /// The entry at the head; goes to the next.
         @inlinable mutating func take() -> (key: Key, value: Value) {
-            let top = path[path.count - 1]
-            advance(by: 1)
-            return top.page.entry(at: top.index)
+            defer { advance(by: 1) }
+            return leaf.read(at: path[path.count - 1].index) { (Key(unpacking: &$0), Value(unpacking: &$0)) }
         }
 
         @inlinable mutating func settle() {
             while let top = path.last {
                 if top.page.height == 0 {
-                    if top.index < top.page.entries.count {
+                    if top.index < leaf.count {
                         head = .entry
                         return
                     }

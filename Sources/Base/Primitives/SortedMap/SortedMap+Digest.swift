@@ -16,9 +16,10 @@ extension SortedMap where Key: XDRCodable, Value: SortedMapValue {
         writer.write(UInt32(page.height))
         var volatile: UInt64 = 0
         if page.height == 0 {
-            writer.write(UInt32(page.entries.count))
-            for index in 0..<page.entries.count {
-                page.entries.read(at: index) { unpacker in
+            let entries = page.entries
+            writer.write(UInt32(entries.count))
+            for index in 0..<entries.count {
+                entries.read(at: index) { unpacker in
                     Key(unpacking: &unpacker).encode(to: &writer)
                     let value = Value(unpacking: &unpacker)
                     value.encodeForDigest(to: &writer)

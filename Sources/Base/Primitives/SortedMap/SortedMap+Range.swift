@@ -46,7 +46,7 @@ extension SortedMap {
         own(&left)
         if left.height == 0 {
             precondition(level == 0, "a boundary begins a page")
-            left.entries.append(contentsOf: right.entries)
+            left.packed.append(contentsOf: right.entries)
         } else if left.height <= level {
             // The children on both sides stay apart, with the boundary between them.
             precondition(left.height == level, "a boundary begins a page")

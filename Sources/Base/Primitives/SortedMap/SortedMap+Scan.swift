@@ -3,7 +3,7 @@ extension SortedMap: Sequence {
     /// of the map as it was when it was made.
     @usableFromInline package struct Iterator: IteratorProtocol, Sendable {
         @usableFromInline let root: Page
-        @usableFromInline var leaf: Page
+        @usableFromInline var leaf = PackedEntries()
         @usableFromInline var index = 0
         /// The page above `leaf`, and the index of its next child.
         @usableFromInline var parent: Page?
@@ -14,7 +14,6 @@ extension SortedMap: Sequence {
         /// Starts at the first entry if `key` is nil.
         @inlinable init(root: Page, from key: Key?) {
             self.root = root
-            leaf = root
             seek(key)
         }
 
@@ -31,14 +30,14 @@ extension SortedMap: Sequence {
                 }
                 page = page.children[child]
             }
-            leaf = page
-            index = key.map(page.lowerBound) ?? 0
+            leaf = page.entries
+            index = key.map { [leaf] in leaf.search($0).index } ?? 0
         }
 
         @inlinable package mutating func next() -> (key: Key, value: Value)? {
-            while index == leaf.entries.count {
+            while index == leaf.count {
                 if let parent, nextChild < parent.children.count {
-                    leaf = parent.children[nextChild]
+                    leaf = parent.children[nextChild].entries
                     nextChild += 1
                     index = 0
                 } else if let key = nextParent {
@@ -48,7 +47,7 @@ extension SortedMap: Sequence {
                 }
             }
             defer { index &+= 1 }
-            return leaf.entry(at: index)
+            return leaf.read(at: index) { (Key(unpacking: &$0), Value(unpacking: &$0)) }
         }
     }
 

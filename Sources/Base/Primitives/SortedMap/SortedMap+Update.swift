@@ -31,7 +31,7 @@ extension SortedMap {
 
     /// Makes the page the caller's own and clears its caches.
     @inlinable static func own(_ page: inout Page) {
-        guard isKnownUniquelyReferenced(&page) else { return page = page.copy() }
+        guard isKnownUniquelyReferenced(&page), !page.caches.hasSource else { return page = page.copy() }
         page.hash.clear()
         page.caches.clear()
     }
@@ -40,12 +40,12 @@ extension SortedMap {
     @inlinable static func insert(_ key: Key, _ value: Value, _ level: Int, into page: inout Page, replaced: inout Value?) -> Page? {
         own(&page)
         guard page.height > 0 else {
-            let (index, isFound) = page.entries.search(key)
-            if isFound { replaced = page.value(at: index, of: key) }
-            page.entries.replace(index..<(isFound ? index + 1 : index), key: key, value: value)
+            let (index, isFound) = page.packed.search(key)
+            if isFound { replaced = Page.value(at: index, of: key, in: page.packed) }
+            page.packed.replace(index..<(isFound ? index + 1 : index), key: key, value: value)
             guard !isFound, level > 0 else { return nil }
-            let right = Page(leaf: page.entries.slice(index..<page.entries.count))
-            page.entries = page.entries.slice(0..<index)
+            let right = Page(leaf: page.packed.slice(index..<page.packed.count))
+            page.packed = page.packed.slice(0..<index)
             return right
         }
         let index = page.upperBound(key)
@@ -65,9 +65,9 @@ extension SortedMap {
     @inlinable static func remove(_ key: Key, _ level: Int, from page: inout Page) -> Value {
         own(&page)
         if page.height == 0 {
-            let index = page.lowerBound(key)
-            defer { page.entries.remove(at: index) }
-            return page.value(at: index, of: key)
+            let index = page.packed.search(key).index
+            defer { page.packed.remove(at: index) }
+            return Page.value(at: index, of: key, in: page.packed)
         }
         let index = page.upperBound(key)
         guard page.height == level else { return remove(key, level, from: &page.children[index]) }
@@ -84,14 +84,14 @@ extension SortedMap {
     @inlinable static func removeFirst(from page: inout Page) -> Value {
         own(&page)
         if page.height > 0 { return removeFirst(from: &page.children[0]) }
-        defer { page.entries.remove(at: 0) }
+        defer { page.packed.remove(at: 0) }
         return page.entry(at: 0).value
     }
 
     /// Appends `right` to `left`, which the caller owns: the last page of the one and the first of
     /// the other become one page at every height.
     @inlinable static func join(_ left: Page, with right: Page) {
-        guard left.height > 0 else { return left.entries.append(contentsOf: right.entries) }
+        guard left.height > 0 else { return left.packed.append(contentsOf: right.entries) }
         left.keys.append(contentsOf: right.keys)
         let last = left.children.count - 1
         own(&left.children[last])

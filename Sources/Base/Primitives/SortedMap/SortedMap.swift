@@ -64,8 +64,9 @@
 
     @inlinable package subscript(key: Key) -> Value? {
         withLeaf(of: key) { leaf in
-            let (index, isFound) = leaf.entries.search(key)
-            return isFound ? leaf.value(at: index, of: key) : nil
+            let entries = leaf.entries
+            let (index, isFound) = entries.search(key)
+            return isFound ? Page.value(at: index, of: key, in: entries) : nil
         }
     }
 

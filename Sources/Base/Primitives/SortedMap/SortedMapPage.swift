@@ -5,32 +5,38 @@
 /// below, and `keys[i]` is where `children[i + 1]` begins; nothing says where `children[0]` begins,
 /// for it begins where the page does.
 ///
-/// Sendable by rule, not by the compiler: a shared page is never written, except for its caches, which are atomic.
+/// Sendable by rule, not by the compiler: a shared page is never written, except for its caches, which are atomic, and for the
+/// eviction of a stored leaf's entries, which `Residency` guards.
 @usableFromInline package final class SortedMapPage<Key: SortedMapKey, Value: Packable & Equatable & Sendable>: @unchecked Sendable {
     @usableFromInline package let height: Int
     // Changed through the only reference alone, so that accesses exclude each other without being counted.
     @usableFromInline @exclusivity(unchecked) package var keys: [Key]
-    @usableFromInline @exclusivity(unchecked) package var entries: PackedEntries
+    /// For the holder of the only reference. All others use `entries`.
+    @usableFromInline @exclusivity(unchecked) var packed: PackedEntries
     @usableFromInline @exclusivity(unchecked) package var children: [SortedMapPage]
     /// Covers the whole subtree.
     @usableFromInline let hash: DigestCache
+    @usableFromInline let residency: Residency
     @usableFromInline package let caches: PageCaches
 
-    @inlinable package init(leaf entries: PackedEntries) {
+    /// With `isResident` false, the leaf needs a `LeafSource` before it is read.
+    @inlinable package init(leaf entries: PackedEntries, isResident: Bool = true) {
         height = 0
         keys = []
-        self.entries = entries
+        packed = entries
         children = []
         hash = DigestCache()
+        residency = Residency(isResident: isResident)
         caches = PageCaches()
     }
 
     @inlinable package init(height: Int, keys: [Key], children: [SortedMapPage]) {
         self.height = height
         self.keys = keys
-        entries = PackedEntries()
+        packed = PackedEntries()
         self.children = children
         hash = DigestCache()
+        residency = Residency(isResident: true)
         caches = PageCaches()
     }
 
@@ -57,7 +63,7 @@
     }
 
     /// The value of the entry at `index`, whose key is `key`. Unlike `entry(at:)`, it does not build the key again.
-    @inlinable func value(at index: Int, of key: Key) -> Value {
+    @inlinable static func value(at index: Int, of key: Key, in entries: PackedEntries) -> Value {
         entries.read(at: index) { unpacker in
             _ = key.compare(toPacked: &unpacker)
             return Value(unpacking: &unpacker)
