@@ -195,6 +195,26 @@ import Testing
         #expect(changes.count == 10 && truncated && cluster.hosts[0].jobsBegun == jobs + 1)
     }
 
+    @Test(arguments: FilesystemKind.allCases, [false, true]) func jobsReadColdLeaves(kind: FilesystemKind, areCold: Bool) throws {
+        let cluster = try start { $0.largeChangeRecords = 100 }
+        let (id, session) = try fill(kind, cluster)
+        for node in 0..<3 { cluster.post(.coldLeaves(areCold), to: node, after: .zero) }
+        cluster.run(for: .seconds(1))
+        func usesJobs(_ body: () throws -> Void) rethrows -> Bool {
+            let before = cluster.hosts.reduce(0) { $0 + $1.jobsBegun }
+            try body()
+            return cluster.hosts.reduce(0) { $0 + $1.jobsBegun } > before
+        }
+        let paths = (1..<20).map { FilePath("d/\($0)")! }
+        let batch = ChangeBatch(id: 1, changes: paths.map { .init(.operation(.remove(path: $0, recursive: false))) })
+        for operation in [.list(path: FilePath("d")!, cookie: 0, limit: 100), .readFiles(paths), .batch(batch)] as [FileOperation] {
+            #expect(try usesJobs { _ = try cluster.perform(operation, session, on: 0) } == areCold, "\(operation.name)")
+        }
+        if kind == .volume { _ = try cluster.commit(session, on: 0) }
+        cluster.run(for: .seconds(2))
+        #expect(files(id, cluster) == [41, 41, 41] && cluster.hosts.allSatisfy { ($0.jobsBegun > 0) || !areCold })
+    }
+
     @Test func lowMemoryRefusesNewFilesButNeitherClonesNorTheTrash() throws {
         let cluster = try start { $0.fileLimit = 100 }
         let (source, session) = try fill(.volume, cluster)

@@ -6,8 +6,14 @@ import Testing
     /// A commit of a million files takes more than 2 GiB on the node that sends it.
     @Test func theFileLimitLeavesMemoryForACommit() {
         #expect(MemoryLimit.fileLimit(memory: 2 << 30) == 699_050)
-        #expect(MemoryLimit.fileLimit(memory: 8 << 30) == 4_194_304)
+        #expect(MemoryLimit.fileLimit(memory: 8 << 30) == 33_554_432)
         #expect(MemoryLimit.fileLimit(memory: 0) == 0)
+    }
+
+    @Test func theCacheOfLeavesYieldsToOtherUses() {
+        #expect(MemoryLimit.leafCacheBytes(memory: 8 << 30, available: 6 << 30) == 2 << 30)
+        #expect(MemoryLimit.leafCacheBytes(memory: 8 << 30, available: 1 << 30) == 512 << 20)
+        #expect(MemoryLimit.leafCacheBytes(memory: 8 << 30, available: 0) == 1 << 20)
     }
 
     @Test func theLowestAncestorCounts() {

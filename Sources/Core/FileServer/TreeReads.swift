@@ -37,6 +37,11 @@ extension NamespaceTree {
         return try file(id)
     }
 
+    /// Reads the leaves that have these names, and the records of their files.
+    package func readLeaves(of paths: [FilePath]) {
+        for path in paths { if let file = try? walk(path, followLast: false) { _ = try? xattrNames(of: file.inode) } }
+    }
+
     package func list(_ directory: InodeID, after cookie: UInt64, limit: Int) throws(FileFailure) -> (entries: [FileEntry], next: UInt64?) {
         let page = try told { () throws(NamespaceError) in try readDirectory(directory, after: cookie, limit: limit) }
         var entries: [FileEntry] = []

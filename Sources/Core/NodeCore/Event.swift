@@ -33,6 +33,8 @@ package enum Event: Sendable {
     case disk(capacity: UInt64, free: UInt64)
     /// This node's share of the memory that is still free, measured every second. Without it, only `NodeSettings.fileLimit` applies.
     case memory(spareBytes: UInt64)
+    /// Whether some stored leaves are not in memory, so that reading a large tree may wait for the disk.
+    case coldLeaves(Bool)
     /// Compares the replicas of every group that this node leads.
     case checkReplicas
     /// Replaces a diverged replica with an empty one, unless `NodeState.refusalToRebuild` objects.

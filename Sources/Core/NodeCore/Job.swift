@@ -17,6 +17,8 @@ package struct JobResult: Sendable, CustomStringConvertible {
         /// Ends a step of a request.
         case step(any Sendable)
         case applied(GroupID, AppliedEntry)
+        /// The leaves that the group's pending entries need have been read.
+        case rehearsed(GroupID)
         /// Holds the error if the proposal cannot be decoded.
         case inspected(UndecodableEntry?)
     }

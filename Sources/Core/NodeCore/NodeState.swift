@@ -121,6 +121,7 @@ package struct NodeState {
         case .seedReceived(let group, let seed): SeedExchange.receive(seed, for: group, &node)
         case .seedSaved(let group, let token, let failure): SeedExchange.saved(token, of: group, failure: failure, &node)
         case .memory(let spare): node.memory.measured(spareBytes: spare)
+        case .coldLeaves(let areCold): node.memory.noteLeaves(areCold: areCold)
         case .stageWritten(let token, let ok, let reason):
             node.resolve(token, ok ? .done : .failed(FileFailure(.ioError, operation: "write", object: "stage", cause: reason)))
         case .stageStored(let token, let content):

@@ -84,6 +84,7 @@ extension Event {
         case .seedReceived: 49
         case .seedSaved: 50
         case .memory: 51
+        case .coldLeaves: 52
         }
     }
 

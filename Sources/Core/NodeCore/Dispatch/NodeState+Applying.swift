@@ -15,6 +15,25 @@ extension NodeState {
         node.emit(.job(token) { .applied(id, AppliedEntry(entry, on: machine.value, seeds: seeds, targets: wanted)) })
     }
 
+    private mutating func beginRehearsing(_ entries: [RaftEntry], for id: GroupID) {
+        guard let (machine, seeds, size) = node.groups.with(id, { ($0.boxedMachine, $0.seeds.durable, $0.records) }) else { return }
+        let (token, records) = (node.requests.makeToken(), node.jobRecords(inTreeOf: size))
+        node.groups.beginApplying(PendingEntry(token: token, entry: entries[0], following: Array(entries.dropFirst())), to: id)
+        node.emit(
+            .job(token) {
+                machine.value.rehearse(entries, seeds: seeds, records: records)
+                return .rehearsed(id)
+            })
+    }
+
+    mutating func finishRehearsing(for id: GroupID, token: WaitToken) {
+        guard let pending = node.groups.applying[id], pending.token == token else { return }
+        node.groups.endApplying(to: id)
+        // Under steady load, the next rehearsal begins before `afterApplying` can save one.
+        saveSnapshotIfDue(id)
+        apply(id, [pending.entry] + pending.following, isRehearsed: true)
+    }
+
     mutating func finishApplying(_ applied: AppliedEntry, to id: GroupID, token: WaitToken) {
         // The replica may have been removed, or replaced by a snapshot.
         guard let pending = node.groups.applying[id], pending.token == token, let before = node.groups.with(id, { $0.boxedMachine })
@@ -71,11 +90,15 @@ extension NodeState {
         if dropped > 0, before.versions.prefix(dropped).contains(where: { node.isLarge($0.tree) }) { node.discard(before) }
     }
 
-    mutating func apply(_ id: GroupID, _ entries: [RaftEntry]) {
+    mutating func apply(_ id: GroupID, _ entries: [RaftEntry], isRehearsed: Bool = false) {
         guard node.groups.with(id, { $0.halt == nil }) == true else { return }
         for (position, entry) in entries.enumerated() {
             if entry.kind == .command, node.isLarge(entry.payload, for: id) {
                 beginApplying(entry, to: id, following: Array(entries[(position + 1)...]))
+                break
+            }
+            if position == 0, !isRehearsed, node.needsRehearsal(entries, for: id) {
+                beginRehearsing(entries, for: id)
                 break
             }
             // Only with the first entry of its own term has a leader applied all earlier grants. A lock holder from an entry applied since

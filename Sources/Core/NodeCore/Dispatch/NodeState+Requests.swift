@@ -187,6 +187,7 @@ extension NodeState {
         switch result.value {
         case .step(let value): if !node.resolve(result.token, .computed(value)) { node.discard(value) }
         case .applied(let group, let applied): finishApplying(applied, to: group, token: result.token)
+        case .rehearsed(let group): finishRehearsing(for: group, token: result.token)
         case .inspected(let error): node.finishInspection(result.token, error)
         }
     }

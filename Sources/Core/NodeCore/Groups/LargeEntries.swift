@@ -4,7 +4,7 @@ import Namespace
 import Placement
 import Primitives
 
-/// An entry that a job is applying.
+/// An entry that a job is applying or rehearsing.
 struct PendingEntry {
     let token: WaitToken
     let entry: RaftEntry
@@ -41,6 +41,20 @@ struct AppliedEntry: Sendable {
     }
 }
 
+extension GroupMachine {
+    /// Applies entries to a copy, only so that their leaves are read. Stops before one that changes `records` records, which gets a job.
+    func rehearse(_ entries: [RaftEntry], seeds: [GroupMachine], records: Int) {
+        var (machine, chunks) = (self, [ChunkReference]())
+        for entry in entries where entry.kind == .command {
+            let isVolume = machine.hasUploads || machine.files?.filesystem.kind == .volume
+            guard machine.files?.isLargeTreeChange(entry.payload, objects: records) == false,
+                !isVolume || machine.files?.isLarge(entry.payload, records: records) == false,
+                (try? machine.apply(entry.payload, index: entry.index, seeds: seeds, adopting: &chunks)) != nil
+            else { return }
+        }
+    }
+}
+
 /// A proposal that a job decodes at the leader before it is appended.
 struct PendingInspection {
     /// Proposals beyond this many are rejected and can be retried.
@@ -54,7 +68,7 @@ struct PendingInspection {
 
 extension FilesMachine {
     /// The fewest bytes that a change set takes for a record, roughly: that of a removed name.
-    private static var bytesPerRecord: Int { 64 }
+    static var bytesPerRecord: Int { 64 }
     /// No command that rolls back, copies or removes a tree is longer.
     private static var shortCommandBytes: Int { 1_024 }
 

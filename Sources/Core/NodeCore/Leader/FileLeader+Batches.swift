@@ -34,6 +34,9 @@ extension FileLeader {
             batch = begun
         } else {
             let contents = try storeContents(of: portion, session, payload, &node, &mover, &progress)
+            try node.prefetch(files: portion.changes.count, of: try served(session, node) { $0 }, request: number, &progress) {
+                $0.readLeaves(of: portion.changes.flatMap(\.action.paths))
+            }
             batch = ServedBatch(contents: contents, schedule: BatchSchedule(portion.changes))
         }
         defer { progress.compound.keep(batch) }
@@ -139,6 +142,9 @@ extension FileLeader {
         if let chosen = progress.compound.packedRead {
             read = chosen
         } else {
+            try node.prefetch(files: paths.count, of: try served(session, node) { $0 }, request: number, &progress) {
+                $0.readLeaves(of: paths)
+            }
             read = try served(session, node) { (tree) throws(FileFailure) in PackedRead(paths, in: tree) }
             progress.compound.keep(read)
         }

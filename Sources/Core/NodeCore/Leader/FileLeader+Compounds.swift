@@ -93,8 +93,12 @@ extension FileLeader {
             return try serveOpen(inode, session, node)
         case .getAttributes(let inode): return .attributes(try served(session, node) { (tree) throws(FileFailure) in try tree.file(inode) })
         case .readDirectory(let inode, let cookie, let limit):
+            let count = Int(min(limit, 4_096))
+            try node.prefetch(files: count, of: try served(session, node) { $0 }, request: number, &progress) {
+                _ = try? $0.list(inode, after: cookie, limit: count)
+            }
             return try served(session, node) { (tree) throws(FileFailure) in
-                let page = try tree.list(inode, after: cookie, limit: Int(min(limit, 4_096)))
+                let page = try tree.list(inode, after: cookie, limit: count)
                 return .entries(page.entries, nextCookie: page.next)
             }
         case .read(let inode, let offset, let length):

@@ -48,6 +48,8 @@ struct Step: Hashable, Comparable {
         case detour
         /// Reading ranges from neighbours, before whole chunks are fetched.
         case ranges
+        /// Reading cold leaves, for each request of a compound.
+        case leaves
     }
 
     private(set) var place: Place

@@ -5,8 +5,8 @@ package struct MemoryBudget {
     /// The peak for each file while one commit adds them all, and the peak of the largest commit that the log accepts.
     private static var peakBytesPerFile: UInt64 { 3_072 }
     private static var largestCommitBytes: UInt64 { 4 << 30 }
-    /// The memory of a file that arrives in pages.
-    private static var restingBytesPerFile: UInt64 { 256 }
+    /// The memory of a file in stored pages, without the cache of leaves, with room for the tables of a start or a transfer.
+    private static var restingBytesPerFile: UInt64 { 128 }
 
     private var spareBytes: UInt64?
     /// The files that sessions had staged in the last second.
@@ -15,10 +15,16 @@ package struct MemoryBudget {
     private(set) var filesLeft = UInt64.max
     /// Whether that is less than `NodeSettings.fileLimit` leaves.
     private(set) var isTighter = false
+    private(set) var hasColdLeaves = false
 
     /// Leaves enough memory to commit either all files at once, or as many as one commit can hold.
-    package static func files(in memory: UInt64) -> UInt64 {
+    static func files(in memory: UInt64) -> UInt64 {
         max(memory / peakBytesPerFile, (memory - min(memory, largestCommitBytes)) / bytesPerFile)
+    }
+
+    /// The files that a node with this memory can hold, if it adds them in several commits.
+    package static func storedFiles(in memory: UInt64) -> UInt64 {
+        max(memory / peakBytesPerFile, (memory - min(memory, largestCommitBytes)) / restingBytesPerFile)
     }
 
     var isMeasured: Bool { spareBytes != nil }
@@ -27,6 +33,8 @@ package struct MemoryBudget {
     func holds(files: UInt64) -> Bool { spareBytes.map { files <= $0 / Self.restingBytesPerFile } ?? true }
 
     mutating func measured(spareBytes: UInt64) { self.spareBytes = spareBytes }
+
+    mutating func noteLeaves(areCold: Bool) { hasColdLeaves = areCold }
 
     func filesLeft(staged: UInt64) -> UInt64 { spareBytes.map(Self.files(in:)).map { $0 - min($0, staged) } ?? .max }
 

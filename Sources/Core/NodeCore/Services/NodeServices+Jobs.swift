@@ -1,3 +1,4 @@
+import Consensus
 import Namespace
 import Primitives
 
@@ -22,19 +23,43 @@ extension NodeServices {
 
     func isLarge(_ tree: NamespaceTree) -> Bool { tree.records.count >= settings.largeChangeRecords }
 
+    /// The records from which a change of a tree with `size` records leaves the loop. While leaves are cold, each may cost a read.
+    func jobRecords(inTreeOf size: Int) -> Int {
+        isCold(treeOf: size) ? min(settings.largeChangeRecords, max(2, settings.largeChangeRecords / 64)) : settings.largeChangeRecords
+    }
+
+    private func isCold(treeOf size: Int) -> Bool { memory.hasColdLeaves && size >= settings.largeChangeRecords }
+
     func isLargeChange(from old: NamespaceTree, to new: NamespaceTree) -> Bool {
-        new.differs(from: old, inAtLeast: settings.largeChangeRecords)
+        new.differs(from: old, inAtLeast: jobRecords(inTreeOf: old.records.count))
     }
 
     func isLarge(_ payload: [UInt8], for id: GroupID) -> Bool {
-        let limit = settings.largeChangeRecords
-        return groups.with(id) { group in
+        groups.with(id) { group in
             if group.version == VersionID(0), SeedName(in: payload) != nil { return true }
+            let limit = jobRecords(inTreeOf: group.records)
             if group.hasUploads || group.filesystem?.kind == .volume {
                 return group.machine.files?.isLarge(payload, records: limit) == true
             }
             return group.inodes >= limit && group.machine.files?.isLargeTreeChange(payload, objects: limit) == true
         } ?? false
+    }
+
+    /// Whether applying these entries on the loop might wait for many reads of leaves.
+    func needsRehearsal(_ entries: [RaftEntry], for id: GroupID) -> Bool {
+        guard memory.hasColdLeaves, let size = groups.with(id, { $0.records }), isCold(treeOf: size) else { return false }
+        return entries.reduce(0) { $0 + $1.payload.count / FilesMachine.bytesPerRecord + 1 } >= jobRecords(inTreeOf: size)
+    }
+
+    /// Has a job run `read` first, if the request's `files` might otherwise keep the loop waiting for the disk. The request then finds
+    /// its leaves in memory. It must use none of its earlier reads of the tree afterwards, because the tree can change meanwhile.
+    mutating func prefetch(
+        files: Int, of tree: NamespaceTree, request number: Int = 0, _ progress: inout RequestProgress,
+        _ read: @escaping @Sendable (NamespaceTree) -> Void
+    ) throws(Interrupt) {
+        let (place, size) = (Step(.compute, number, in: .leaves), tree.records.count)
+        guard progress.hasBegun(place) || isCold(treeOf: size) && 4 * files >= jobRecords(inTreeOf: size) else { return }
+        try compute(place, isLarge: true, &progress) { read(tree) }
     }
 
     /// A commit's result takes 16 bytes for each object that it renumbers.

@@ -74,6 +74,7 @@ extension VolumeSessions {
     mutating func locate(_ paths: [FilePath], _ session: SessionContext, _ node: inout NodeServices, _ progress: inout RequestProgress)
         throws(Interrupt) -> FileValue
     {
+        try prefetch(paths, session, &node, &progress)
         try awaitWrites(before: .readFiles(paths), session, &node, &progress)
         let locator = ContentLocator(session, node)
         let ignoresStaged: Bool = node.settings.mutant == .locateIgnoresStaged

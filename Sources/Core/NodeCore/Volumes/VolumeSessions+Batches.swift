@@ -28,6 +28,7 @@ extension VolumeSessions {
         }
         let content = try mover.storeContent(
             of: batch.changes, payload, inlineLimit: limit, isAcknowledged: session.mark != nil, &node, &progress)
+        try prefetch(batch.changes.flatMap(\.action.paths), session, &node, &progress)
         guard update(session.id, { $0.isChangingVersion }) != true else { try node.requests.wait(for: .version(session.id)) }
         try awaitWrites(before: .batch(batch), session, &node, &progress)
         refreshQuota(of: session, node)
@@ -51,6 +52,7 @@ extension VolumeSessions {
     ) throws(Interrupt) -> FileValue {
         // The layout is made once: the tree may change while the chunks are read.
         if progress.session.packedRead == nil {
+            try prefetch(paths, session, &node, &progress)
             try awaitWrites(before: .readFiles(paths), session, &node, &progress)
             progress.session.packedRead = update(session.id) { PackedRead($0.current(paths), in: $0.view, fileLimit: $0.smallFileLimit) }
         }
@@ -60,6 +62,15 @@ extension VolumeSessions {
                 read.extents, under: read.under, offset: 0, length: read.length, of: session.group, number: 0, &node, &progress)
         }
         return .slices(read.slices)
+    }
+
+    /// Reads the cold leaves of paths that have the client's inode numbers.
+    func prefetch(
+        _ paths: @autoclosure () -> [FilePath], _ session: SessionContext, _ node: inout NodeServices, _ progress: inout RequestProgress
+    ) throws(Interrupt) {
+        guard node.memory.hasColdLeaves, let volume = clients[session.id]?.volume else { return }
+        let current = paths().map { FilePath(base: volume.numbers?.now($0.base) ?? $0.base, components: $0.components) }
+        try node.prefetch(files: current.count, of: volume.view, &progress) { $0.readLeaves(of: current) }
     }
 }
 

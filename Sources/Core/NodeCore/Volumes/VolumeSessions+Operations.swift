@@ -21,11 +21,13 @@ extension VolumeSessions {
             return .attributes(try staged(session, operation) { (tree) throws(FileFailure) in try tree.walk(path, followLast: follow) })
         case .lookup(let path, let opening): return .found(try lookup(path, opening, session, operation, &node))
         case .list(let path, let cookie, let limit):
-            return try staged(session, operation) { (tree) throws(FileFailure) in
-                let directory = try tree.walk(path, followLast: true).inode
-                let page = try tree.list(directory, after: cookie, limit: Int(max(1, min(limit, 10_000))))
+            let count = Int(max(1, min(limit, 10_000)))
+            @Sendable func list(_ tree: NamespaceTree) throws(FileFailure) -> FileValue {
+                let page = try tree.list(try tree.walk(path, followLast: true).inode, after: cookie, limit: count)
                 return .entries(page.entries, nextCookie: page.next)
             }
+            try node.prefetch(files: count, of: try staged(session, operation) { $0 }, &progress) { _ = try? list($0) }
+            return try staged(session, operation, list)
         case .open(let path, let mode): return try open(path, mode, session, operation, &node)
         case .read(let handle, let offset, let length):
             return try read(handle, offset, length, session, operation, &node, &mover, &progress)
@@ -134,7 +136,7 @@ extension VolumeSessions {
         guard let volume = clients[session.id]?.volume, volume.journal == nil else { return false }
         let (staged, context) = (volume.staged, node.commandContext(session, as: nil))
         if !progress.session.holdsVersion {
-            guard staged.tree.isLargeTreeChange(change, objects: node.settings.largeChangeRecords) else { return false }
+            guard staged.tree.isLargeTreeChange(change, objects: node.jobRecords(inTreeOf: staged.tree.records.count)) else { return false }
             progress.session.holdVersion()
             _ = update(session.id) { $0.isChangingVersion = true }
         }

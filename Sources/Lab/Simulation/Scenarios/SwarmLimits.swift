@@ -46,6 +46,7 @@ struct SwarmLimits {
         // A slow disk would build up a backlog that outlasts the fault.
         let hasSlowDisk = scenario.faults.contains { if case .slowDisk = $0.fault { true } else { false } }
         if chance.below(3) == 0, !hasSlowDisk { limits.writeBatch = max(pick([1, 4]), demand.batch) }
+        limits.hasColdLeaves = limits.largeChangeRecords != nil && chance.below(2) == 0
         limits.raft = raft
         scenario.options.limits = limits
     }

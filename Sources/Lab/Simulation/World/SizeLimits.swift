@@ -9,6 +9,8 @@ struct SizeLimits: Sendable {
     /// Nil for the node's default.
     var snapshotBytes: Int?
     var largeChangeRecords: Int?
+    /// With each snapshot, a node is told at random whether its leaves are cold.
+    var hasColdLeaves = false
     /// The writes that one sync of a stand-in disk covers.
     var writeBatch = Int.max
 

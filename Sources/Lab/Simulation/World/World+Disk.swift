@@ -63,6 +63,7 @@ extension World {
     // MARK: Snapshots
 
     mutating func saveSnapshot(_ group: GroupID, _ metadata: SnapshotMetadata, _ machine: GroupMachine, _ node: Int) {
+        if options.limits.hasColdLeaves { complete(.coldLeaves(chance.below(4) > 0), node, after: 0) }
         storage(node)?.begin(.snapshot(group, metadata, machine, isReceived: false))
         guard hosts[node].disk.storage != nil || !hosts[node].disk.isFull else {
             return complete(.snapshotSaved(group, metadata, ok: false), node, after: 1_000_000)

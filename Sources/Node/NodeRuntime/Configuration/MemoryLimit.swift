@@ -3,16 +3,24 @@ import NodeCore
 
 /// The memory that this process may use: the machine's, or less if a cgroup or `ATOLL_MEMORY_BYTES` limits it.
 enum MemoryLimit {
-    /// 0, for no limit, if the memory cannot be determined.
-    static func defaultFileLimit() -> UInt64 {
+    /// 0 if it cannot be determined.
+    static func bytes() -> UInt64 {
         let pages = UInt64(clamping: sysconf(Int32(_SC_PHYS_PAGES)))
         let machine = pages * UInt64(clamping: sysconf(Int32(_SC_PAGESIZE)))
         // A container's memory request appears in no cgroup limit.
         let declared = getenv("ATOLL_MEMORY_BYTES").flatMap { UInt64(String(cString: $0)) } ?? 0
-        return fileLimit(memory: min(machine, declared > 0 ? declared : .max, ofCgroups(read: text) ?? .max))
+        return min(machine, declared > 0 ? declared : .max, ofCgroups(read: text) ?? .max)
     }
 
-    static func fileLimit(memory: UInt64) -> UInt64 { MemoryBudget.files(in: memory) }
+    /// 0, for no limit, if the memory cannot be determined.
+    static func defaultFileLimit() -> UInt64 { fileLimit(memory: bytes()) }
+
+    static func fileLimit(memory: UInt64) -> UInt64 { MemoryBudget.storedFiles(in: memory) }
+
+    /// The capacity of the cache of leaves: a quarter of the memory, and at most half of what is `available` to it, but at least 1 MiB.
+    static func leafCacheBytes(memory: UInt64 = bytes(), available: UInt64 = .max) -> Int {
+        Int(clamping: max(1 << 20, min(memory > 0 ? memory / 4 : .max, available / 2)))
+    }
 
     /// The lowest limit of this process's cgroup and its ancestors, in cgroup v2 or v1. `read` returns the text of a file.
     static func ofCgroups(read: (String) -> String?) -> UInt64? { cgroups(read: read).map(\.limit).min() }
