@@ -16,7 +16,7 @@ import Transport
 /// Runs the node that a configuration file describes, and logs to standard error. Call it once in a process.
 package func runNode(configurationFile: String, readyFile: String?, endsWithInput: Bool) async throws {
     let log = BackgroundLogStream { line in _ = try? FileHandle.standardError.write(contentsOf: Data(line.utf8)) }
-    let lines = NodeLog(stream: log)
+    let lines = NodeLog(stream: log) { log.flush(timeoutSeconds: 2) }
     lines.start()
     defer {
         lines.stop()

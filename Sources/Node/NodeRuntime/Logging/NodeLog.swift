@@ -40,11 +40,15 @@ package final class NodeLog: Sendable {
 
     package let names = LogNames()
     private let stream: any TextOutputStream & Sendable
+    private let flush: @Sendable () -> Void
     private let clock = NodeClock()
     private let repeats = Mutex(RepeatCounter<Line>())
     private let timer = Mutex<(any DispatchSourceTimer)?>(nil)
 
-    package init(stream: any TextOutputStream & Sendable) { self.stream = stream }
+    /// `flush` waits for the stream. It follows each critical line, after which the process may end at once.
+    package init(stream: any TextOutputStream & Sendable, flush: @escaping @Sendable () -> Void = {}) {
+        (self.stream, self.flush) = (stream, flush)
+    }
 
     package func handler(label: String) -> any LogHandler { Handler(owner: self, output: StreamLogHandler(label: label, stream: stream)) }
 
@@ -71,6 +75,7 @@ package final class NodeLog: Sendable {
         let key = "\(event.level) \(event.message) \(fields.joined(separator: " "))"
         let (line, now) = (Line(event: naming(event), output: output), clock.now)
         if repeats.withLock({ $0.admit(line, key: key, now: now) }) { output.log(event: line.event) }
+        if event.level == .critical { flush() }
     }
 
     private func writeCounts(now: Instant) {
