@@ -167,7 +167,11 @@ extension LiveNode: NodeService {
         // Off the node's loop: a large tree takes a while.
         return await Task.detached {
             var content: [UInt8] = []
-            machine.encodeSnapshot { content += $0 }
+            // The caller refuses a state beyond the limit. Encoding all of it could exhaust this node's memory.
+            try? machine.encodeSnapshot { piece throws(CancellationError) in
+                content += piece
+                if content.count > APILimits.snapshotBytes { throw CancellationError() }
+            }
             return (metadata.xdrBytes, content)
         }.value
     }

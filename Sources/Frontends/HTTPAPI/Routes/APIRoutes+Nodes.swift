@@ -90,7 +90,7 @@ extension APIRoutes {
         guard content.count <= APILimits.snapshotBytes else {
             throw FileFailure(
                 .tooLarge, operation: "read", object: "group \(number)",
-                cause: "its state is \(content.count) bytes, over the response limit of \(APILimits.snapshotBytes)",
+                cause: "its state exceeds the response limit of \(APILimits.snapshotBytes) bytes",
                 hint: "remove the node with the corrupt replica and replace it with another")
         }
         return Response(
