@@ -77,7 +77,7 @@ import Testing
         let reply = try state.apply(.putFile(PutFile(path: [120], content: inline, xattrs: xattrs)), context: Self.context).get()
         _ = try state.apply(.link(inode: try #require(reply.object).id, parent: .root, name: [121]), context: Self.context).get()
         #expect(state.tree.records.root.height > 0)
-        #expect(AddressedPage(rootOf: state.tree).address.hex == "aebe894544ccffe37bd9812d51ec58bb14dc572579af0bb28d9cda7963472663")
+        #expect(AddressedPage(rootOf: state.tree).address.hex == "578f71c0223c8b36cba429d41bf2023ae5840464e56769fc0d20c82b113e2257")
     }
 
     @Test func anAddressCoversWhatTheDigestOmitsAndFollowsChangesInPlace() {
@@ -118,6 +118,18 @@ import Testing
         let page = try DecodedPage(Self.bytes(of: root)[...], as: wrong).assembled(with: [])
         state.tree.records = NamespaceTree.Records(root: page.page, count: 1, salt: 1)
         #expect(state.digestFaults().count == 1)
+    }
+
+    @Test func aCheckFindsAWrongSummary() throws {
+        var state = Self.state(files: 100)
+        let (root, pages) = (AddressedPage(rootOf: state.tree), Self.pages(of: state))
+        try #require(root.page.height == 1)
+        var bytes = Self.bytes(of: root)
+        bytes[bytes.count - 5] ^= 1
+        let forged = PageReference(address: SHA256.hash(bytes), digest: root.reference.digest, records: root.reference.records)
+        let page = try Self.load(forged, from: pages.merging([forged.address: bytes]) { $1 })
+        state.tree.records = NamespaceTree.Records(root: page.page, count: forged.records, salt: state.tree.salt)
+        #expect(state.digestFaults() == ["page \(forged.address) does not match its summary"])
     }
 
     /// The model reads every record.

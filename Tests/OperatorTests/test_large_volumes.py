@@ -1,8 +1,10 @@
 """Volumes whose Raft snapshots are stored as pages: clones, restarts, new replicas, corruption and deletion."""
 
+import contextlib
 import json
 import re
 
+import httpx
 import pytest
 
 import tiers
@@ -13,22 +15,53 @@ from regional import Regions
 from runbooks import replica, wait_until_healthy
 
 #: A file is three records. Pages are saved at once after a change of 65,536 records, and load in the background above 500,000.
-FILES = tiers.count(quick=25_600, long=204_800)
+FEW, MANY = 25_600, 204_800
+FILES = tiers.count(quick=FEW, long=MANY)
+#: The smallest cache of leaves.
+CACHE = 1 << 20
 
 pytestmark = pytest.mark.timeout(tiers.count(quick=300, long=1200))
 
 
-@pytest.fixture
-def volume(tmp_path):
+@contextlib.contextmanager
+def stored_volume(directory, count, **limits):
     """A volume in two regions, all of whose files are in stored pages."""
-    with Regions(tmp_path, "ab") as world:
+    with Regions(directory, "ab", **limits) as world:
         volume = LargeTree(world, "volume", "source")
-        volume.write_first_half(FILES)
+        volume.write_first_half(count)
         index = replica(world, world.nodes[0], volume.id)["applied_index"]
         volume.write_second_half()
         for node in world.nodes:
             wait_for_pages(world, node, volume.id, after=index)
         yield volume
+
+
+@pytest.fixture
+def volume(tmp_path, request):
+    with stored_volume(tmp_path, getattr(request, "param", FILES)) as stored:
+        yield stored
+
+
+@pytest.fixture
+def cold_volume(tmp_path, monkeypatch):
+    """Most of its leaves do not fit into the cache."""
+    monkeypatch.setenv("ATOLL_MEMORY_BYTES", str(4 * CACHE))
+    with stored_volume(tmp_path, FILES, files=10 * FILES) as stored:
+        yield stored
+
+
+def largest_segment(node):
+    return max(segments(node), key=lambda path: path.stat().st_size)
+
+
+def corrupt_leaves(segment):
+    """Flips bits in place, in the first half of a segment. Its inner pages come last."""
+    with segment.open("r+b") as file:
+        for offset in range(100, segment.stat().st_size // 2, 4_096):
+            file.seek(offset)
+            byte = file.read(1)[0]
+            file.seek(offset)
+            file.write(bytes([byte ^ 1]))
 
 
 def clone(volume):
@@ -69,7 +102,7 @@ def test_a_clone_shares_pages_and_outlives_its_source(volume):
     world.cli("volume", "delete", volume.name, "--permanent", "--yes")
     wait_for(lambda: not any(replica(world, node, volume.id) for node in world.nodes))
     world.cli("gc")
-    # A running node has all pages in memory, so only a restart shows that they are still on the disk.
+    # A running node keeps its segments open, so only a restart shows that they are still on the disk.
     kill_and_restart_all(world)
     is_unchanged = check_files(world, new, copy, volume.files) == listing
     assert is_unchanged
@@ -80,12 +113,13 @@ def test_a_clone_shares_pages_and_outlives_its_source(volume):
         assert world.metric(node, "page_live_bytes") == 0
 
 
+@pytest.mark.parametrize("volume", [FEW], indirect=True)
 def test_a_corrupt_page_stops_the_node_and_is_repaired_from_a_peer(volume, tmp_path):
     world = volume.world
     victim = world.nodes[1]
     copy = clone(volume)
     victim.kill()
-    segment = max(segments(victim), key=lambda path: path.stat().st_size)
+    segment = largest_segment(victim)
 
     def offsets(what, status):
         result = atoll("inspect", segment, "--json", check=False)
@@ -119,3 +153,58 @@ def test_a_corrupt_page_stops_the_node_and_is_repaired_from_a_peer(volume, tmp_p
     world.cli("volume", "get", volume.name, "/", local, node=victim)
     assert [path for path, data in volume.files.items() if (local / path[1:]).read_bytes() != data] == []
     wait_for(lambda: all(atoll("inspect", path, check=False).returncode == 0 for path in segments(victim)))
+
+
+def test_a_volume_need_not_fit_into_memory(cold_volume):
+    volume, world = cold_volume, cold_volume.world
+    first, second = world.nodes
+    before = volume.files
+    version = world.json("volume", "history", volume.name)["versions"][0]["version"]
+    volume.remove("/first/3")
+    volume.copy("/second/5", "/third")
+    volume.put("/first/4/file-7", "changed")
+    new = world.join("c", new_region=True)
+    wait_for(lambda: replica(world, new, volume.id))
+    wait_for_pages(world, new, volume.id)
+    world.restart(second)
+    for node in world.nodes:
+        check_files(world, node, volume.id, volume.files)
+        assert world.metric(node, "page_cache_bytes") < 1.5 * CACHE < world.metric(node, "page_live_bytes") / 2
+        assert world.metric(node, "page_reads_total") > FILES / 20
+    check_files(world, first, volume.id, before, version=version)
+
+    corrupt_leaves(largest_segment(second))
+    with contextlib.suppress(httpx.TransportError):
+        check_files(world, second, volume.id, volume.files)
+    assert second.process.wait(timeout=60) == 1
+    assert re.search(r"\.pages at offset \d+.*the node stops", second.log), second.log
+    check_files(world, first, volume.id, volume.files)
+    second.start()
+    wait_for_repair(volume, second)
+    assert not (second.directory / "data/snapshots/pages/damaged").exists()
+
+
+def wait_for_repair(volume, node):
+    world = volume.world
+    wait_for(lambda: "were repaired from another node" in node.log, timeout=180)
+    wait_until_loaded(node)
+    wait_for(lambda: world.metric(node, "pages_damaged") == 0)
+    check_files(world, node, volume.id, volume.files)
+
+
+@pytest.mark.long
+def test_the_scrub_repairs_cold_leaves_from_a_peer(cold_volume):
+    victim = cold_volume.world.nodes[1]
+    segment = largest_segment(victim)
+    corrupt_leaves(segment)
+    wait_for(lambda: not segment.exists(), timeout=180)
+    wait_for_repair(cold_volume, victim)
+
+
+@pytest.mark.long
+def test_a_start_repairs_the_leaves_of_a_large_volume_from_a_peer(volume):
+    victim = volume.world.nodes[1]
+    victim.kill()
+    corrupt_leaves(largest_segment(victim))
+    victim.start()
+    wait_for_repair(volume, victim)

@@ -1,5 +1,6 @@
 import Chunks
 import Consensus
+import Dispatch
 import Namespace
 import NodeCore
 import Primitives
@@ -54,6 +55,129 @@ import Testing
         try disk.names("/snapshots/pages").flatMap { disk.content("/snapshots/pages/" + $0) ?? [] }
     }
 
+    /// Stores the large state, and loads it as a starting node does.
+    private func loadCold(cacheBytes: Int) throws -> (store: ReplicaSnapshots, state: NamespaceState) {
+        try save(Self.large, of: source, at: 1)
+        var leaves = LeafOptions(cacheBytes: cacheBytes)
+        leaves.open = { [disk] path throws(StorageError) in try disk.peek(path) }
+        let reopened = try ReplicaSnapshots("/snapshots", system: disk, segmentBytes: 64 << 10, leaves: leaves)
+        try reopened.beginLoading([recovered(source, at: 1)])
+        let restored = try ReplicaStorage.restore([recovered(source, at: 1)], reopened, readsLeaves: false)
+        return (reopened, try #require(restored.groups.first?.2?.files?.namespace))
+    }
+
+    private static func hasSameRecords(_ state: NamespaceState, as other: NamespaceState) -> Bool {
+        state.tree.records.elementsEqual(other.tree.records) { $0.key == $1.key && $0.value == $1.value }
+    }
+
+    @Test func aStartAndASummarisedScanReadNoLeaf() throws {
+        let (store, state) = try loadCold(cacheBytes: .max)
+        #expect(state.deduplicatedBytes() == Self.large.deduplicatedBytes() && state.tree.digest == Self.large.tree.digest)
+        #expect(store.leafReads == 0 && store.hasColdLeaves)
+        store.warmCache()
+        let reads = store.leafReads
+        #expect(!store.hasColdLeaves && Self.hasSameRecords(state, as: Self.large) && store.leafReads == reads)
+    }
+
+    @Test func theCacheStaysWithinItsCapacityAndKeepsWhatIsUsed() throws {
+        let (store, state) = try loadCold(cacheBytes: 100_000)
+        store.warmCache()
+        #expect((90_000...100_000).contains(store.cachedBytes))
+        let hot = try #require(Self.large.tree.records.last).key
+        var hotReads: UInt64 = 0
+        for (key, value) in Self.large.tree.records {
+            let before = store.leafReads
+            _ = state.tree.records[hot]
+            hotReads += store.leafReads - before
+            if state.tree.records[key] != value || store.cachedBytes > 150_000 { Issue.record("\(key), \(store.cachedBytes) bytes") }
+        }
+        #expect(hotReads <= 2)
+        store.resizeCache(to: 0)
+        #expect(store.cachedBytes == 0)
+    }
+
+    @Test func aColdTreeCanBeChangedAndOutlivesItsSegments() throws {
+        let (store, old) = try loadCold(cacheBytes: 10_000)
+        var (state, model) = (old, Self.large)
+        for round in 0..<3 {
+            Self.write(stride(from: round, to: 20_000, by: 30), named: "g", in: &state)
+            Self.write(stride(from: round, to: 20_000, by: 30), named: "g", in: &model)
+            _ = try store.save(source, SnapshotMetadata(index: UInt64(round) + 2, term: 1, configuration: .empty), machine(state)) { true }
+            try store.collect()
+        }
+        try store.deleteAll(source)
+        try store.collect()
+        #expect(try disk.names("/snapshots/pages") == [])
+        #expect(Self.hasSameRecords(old, as: Self.large) && Self.hasSameRecords(state, as: model))
+        // No snapshot refers to these leaves any more, and only `state` to the last tree.
+        Self.write(20_000..<20_100, in: &state)
+        Self.write(20_000..<20_100, in: &model)
+        try store.collect()
+        #expect(
+            Self.hasSameRecords(state, as: model) && AddressedPage(rootOf: state.tree).address == AddressedPage(rootOf: model.tree).address)
+    }
+
+    @Test func threadsReadWhileLeavesAreEvicted() throws {
+        let (store, state) = try loadCold(cacheBytes: 0)
+        let expected = Array(Self.large.tree.records.prefix(200))
+        DispatchQueue.concurrentPerform(iterations: 4) { thread in
+            for _ in 0..<200 {
+                if thread == 0 { store.resizeCache(to: 0) }
+                if expected.contains(where: { state.tree.records[$0.key] != $0.value }) { Issue.record("a wrong record") }
+            }
+        }
+        #expect(store.leafReads > 200)
+    }
+
+    @Test(arguments: [false, true]) func aDamagedLeafIsRepairedFromAnotherNode(isFoundByScrub: Bool) throws {
+        let (store, state) = try loadCold(cacheBytes: .max)
+        let peer = try ReplicaSnapshots("/peer", system: disk)
+        _ = try peer.save(source, SnapshotMetadata(index: 1, term: 1, configuration: .empty), machine(Self.large)) { true }
+        disk.rot("/snapshots/pages/2.pages", at: 100)
+        if isFoundByScrub { while let step = try store.scrub() { #expect(step.repaired == nil) } } else { store.warmCache() }
+        let address = try #require(store.damagedLeaves.first).address
+        let copy = try #require(peer.bytes(ofPageAt: address))
+        #expect(store.bytes(ofPageAt: address) == nil && store.usage.damagedLeaves == 1)
+        #expect(try store.repair(with: [copy.dropLast(4)]) == 0 && store.repair(with: [copy[...], copy[...]]) == 1)
+        #expect(store.damagedLeaves.isEmpty && Self.hasSameRecords(state, as: Self.large))
+        _ = try ReplicaStorage.restore([recovered(source, at: 1)], try ReplicaSnapshots("/snapshots", system: disk))
+    }
+
+    @Test func aTransferNeedsNoMemoryForItsLeavesAndResumes() throws {
+        store.resizeCache(to: 50_000)
+        func transfer(pieces: Int) throws -> PageReceiver {
+            var (sender, receiver) = (PageSender(machine(Self.large)), PageReceiver())
+            for _ in 0..<pieces where !receiver.isComplete {
+                let isAccepted = sender.accept(try receiver.accept(sender.nextPiece(limit: 100_000), find: store.page))
+                try #require(isAccepted)
+                if let leaves = receiver.takeLeaves(atLeast: 1) { try store.stage(leaves, of: source) }
+                try store.collect()
+            }
+            return receiver
+        }
+        let interrupted = try transfer(pieces: 20).receivedBytes
+        let staged = store.usage.leafBytes
+        let receiver = try transfer(pieces: 1_000)
+        #expect(staged > interrupted / 2 && Int(receiver.receivedBytes) < store.usage.leafBytes - staged / 2)
+        let received = try #require(try receiver.finish(group: source).files?.namespace)
+        #expect(store.cachedBytes < 100_000 && Self.hasSameRecords(received, as: Self.large))
+        store.unstage(source)
+        try store.collect()
+        #expect(store.usage.pages == 0)
+    }
+
+    @Test func smallSegmentsAreMerged() throws {
+        var state = NamespaceState(settings: NamespaceSettings(salt: 3), time: WallTime(nanoseconds: 0))
+        let store = try ReplicaSnapshots("/merged", system: disk)
+        try store.beginLoading([])
+        for round in 0..<30 {
+            Self.write(round * 400..<round * 400 + 400, in: &state)
+            _ = try store.save(source, SnapshotMetadata(index: UInt64(round) + 1, term: 1, configuration: .empty), machine(state)) { true }
+            try store.collect()
+            #expect(store.usage.segments < 8)
+        }
+    }
+
     @Test func aSnapshotWritesWhatHasChanged() throws {
         var state = Self.large
         let whole = try save(state, of: source, at: 1)
@@ -99,7 +223,7 @@ import Testing
 
         let reopened = try ReplicaSnapshots("/snapshots", system: disk)
         _ = try ReplicaStorage.restore([recovered(source, at: 1), recovered(clone, at: 1)], reopened)
-        #expect(reopened.usage == store.usage)
+        #expect(reopened.usage.pages == store.usage.pages && reopened.usage.liveBytes == store.usage.liveBytes)
 
         try store.deleteAll(source)
         #expect(try segmentBytes().firstRange(of: Array("secret".utf8)) != nil)

@@ -109,7 +109,9 @@ extension NodeStorage {
     }
 
     /// Nothing is lost or corrupted on the way, so a failure is a bug.
-    static func transfer(_ sender: PageSender, of group: GroupID, to snapshots: ReplicaSnapshots, pieceBytes: Int) -> GroupMachine {
+    static func transfer(_ sender: PageSender, of group: GroupID, to snapshots: ReplicaSnapshots, pieceBytes: Int, stagedBytes: Int = .max)
+        -> GroupMachine
+    {
         var (sender, receiver) = (sender, PageReceiver())
         do {
             while !receiver.isComplete {
@@ -117,6 +119,8 @@ extension NodeStorage {
                 precondition(!piece.isEmpty, "a transfer of pages has stalled")
                 let isAccepted = sender.accept(try receiver.accept(piece, find: snapshots.page))
                 precondition(isAccepted, "the receiver has answered what was not offered")
+                // After a failure, the leaves stay in memory.
+                if let leaves = receiver.takeLeaves(atLeast: stagedBytes) { try? snapshots.stage(leaves, of: group) }
             }
             return try receiver.finish(group: group)
         } catch { preconditionFailure("a transfer of pages has failed: \(error)") }

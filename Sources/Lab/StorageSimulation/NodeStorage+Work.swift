@@ -39,7 +39,11 @@ extension NodeStorage {
     }
 
     private func save(_ group: GroupID, _ metadata: SnapshotMetadata, _ machine: GroupMachine) throws(StorageError) -> Bool {
-        defer { try? snapshots?.collect() }
+        defer {
+            // First, so that the trees which outlive their snapshot must read from removed segments.
+            evictLeaves()
+            try? snapshots?.collect()
+        }
         return try snapshots?.save(group, metadata, machine) { () throws(StorageError) in try record(group, metadata) } != nil
     }
 

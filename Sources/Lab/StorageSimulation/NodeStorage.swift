@@ -102,14 +102,18 @@ package final class NodeStorage: WorldStorage {
         // In the order of the live node.
         let chunks = try ChunkStore(Self.root + "/chunks", options: chunkOptions, system: disk)
         self.chunks = chunks
-        let snapshots = try ReplicaSnapshots(Self.root + "/snapshots", system: disk, segmentBytes: 16 << 10, mutant: logOptions.mutant)
+        let snapshots = try ReplicaSnapshots(
+            Self.root + "/snapshots", system: disk, segmentBytes: 16 << 10, leaves: LeafOptions(on: disk), mutant: logOptions.mutant)
         let (log, recovered) = try WriteAheadLog.open(
             Self.root + "/log", identity: identity, options: logOptions, system: disk, hasThread: false)
         self.log = log
         self.snapshots = snapshots
         try snapshots.beginLoading(recovered)
+        defer { evictLeaves() }
         return try ReplicaStorage.restore(recovered, snapshots)
     }
+
+    func evictLeaves() { for bytes in [0, Int.max] { snapshots?.resizeCache(to: bytes) } }
 
     package func stop(losesPower: Bool) {
         // Within a call, or between two.

@@ -9,6 +9,7 @@ import Storage
 ///
 /// The model is each state's snapshot without pages, which shares no code with them. After every start, a group must have exactly the
 /// state that was last acknowledged, or one whose save was in doubt. Groups begin without pages, so crashes also hit the migration.
+/// In half of the runs the cache of leaves is tiny, and corrupt leaves need a peer's copy.
 struct PageRun {
     private static let (directory, logDirectory) = ("/node/snapshots", "/node/log")
     private static let identity = StorageIdentity(cluster: ClusterID(high: 1, low: 2), node: NodeID(3))
@@ -27,6 +28,9 @@ struct PageRun {
     private let mishaps: Mishaps
     private let mutant: StorageMutant?
     private let segmentBytes: Int
+    private let cacheBytes: Int
+    /// The pages of every state that was saved, as a peer would have them.
+    private var copies: [Digest: [UInt8]] = [:]  // looked up only
     private var process: (snapshots: ReplicaSnapshots, log: WriteAheadLog)?
     /// The groups of the log that this process has yet to load.
     private var unloaded: [RecoveredGroup] = []
@@ -40,6 +44,7 @@ struct PageRun {
         mishaps = Mishaps(&chance)
         self.mutant = mutant
         segmentBytes = 1_024 << chance.below(6)
+        cacheBytes = seed % 2 == 0 ? .max : 4_096
         disk.writebackOneIn = [0, 2, 8][chance.below(3)]
         groups = (0..<3).map { Group(namespace: RandomNamespace(salt: seed &+ $0)) }
     }
@@ -98,9 +103,13 @@ struct PageRun {
         let (id, metadata) = (Self.id(number), SnapshotMetadata(index: lastIndex, term: 1, configuration: .empty))
         var machine = GroupMachine(groups[number].namespace.state, of: FilesystemID(kind: .volume, high: 0, low: id.rawValue))
         let expected = Self.bytes(of: machine)
-        if chance.below(3) == 0 {
-            machine = NodeStorage.transfer(PageSender(machine), of: id, to: snapshots, pieceBytes: 64 << chance.below(10))
+        if cacheBytes < .max { for root in machine.roots { keepCopies(of: root) } }
+        // The model's own pages must never be evicted, because their segments get corrupt.
+        if chance.below(3) == 0 || cacheBytes < .max {
+            let pieceBytes = 64 << chance.below(10)
+            machine = NodeStorage.transfer(PageSender(machine), of: id, to: snapshots, pieceBytes: pieceBytes, stagedBytes: 8_192)
         }
+        defer { snapshots.unstage(id) }
         machine.isPaged = chance.below(groups[number].isPaged ? 10 : 2) > 0
         groups[number].isPaged = machine.isPaged
         groups[number].possible[lastIndex] = expected
@@ -116,10 +125,19 @@ struct PageRun {
         record.line(
             "save \(id) at \(lastIndex)\(machine.isPaged ? " as pages" : ""): \(failure.map { "\($0)" } ?? "done")", failure == nil ? 1 : 2)
         if failure == nil { groups[number].possible = [lastIndex: expected] }
+        if Self.bytes(of: machine) != expected { record.violate("\(id) has changed in memory since it was saved at \(lastIndex)") }
         guard hasLogFailed else { return }
         // The node goes on for a moment before it ends.
         try? snapshots.collect()
         stop(losesPower: chance.below(2) == 0, &record)
+    }
+
+    private mutating func keepCopies(of page: AddressedPage) {
+        guard copies[page.address] == nil else { return }
+        var writer = XDRWriter()
+        page.encode(to: &writer)
+        copies[page.address] = writer.bytes
+        for child in page.children { keepCopies(of: child) }
     }
 
     private mutating func remove(_ number: Int, _ record: inout RunRecorder) {
@@ -153,6 +171,9 @@ struct PageRun {
             guard let path = flipBit(&chance) else { return }
             record.line("a bit flips in \(path)", 4)
             while let step = try snapshots.scrub() { if step.repaired != nil { record.refusals += 1 } }
+            let wanted = snapshots.damagedLeaves.compactMap { copies[$0.address]?[...] }
+            record.refusals += UInt64(try snapshots.repair(with: wanted))
+            if let left = snapshots.damagedLeaves.first { record.violate("a leaf stays damaged: \(left.cause)") }
         } catch { record.violate("a scrub fails: \(error)") }
     }
 
@@ -170,7 +191,9 @@ struct PageRun {
         do throws(StorageError) {
             var options = LogOptions()
             (options.segmentSize, options.preallocation) = (16 << 10, 2 << 10)
-            let snapshots = try ReplicaSnapshots(Self.directory, system: disk, segmentBytes: segmentBytes, mutant: mutant)
+            let snapshots = try ReplicaSnapshots(
+                Self.directory, system: disk, segmentBytes: segmentBytes, leaves: LeafOptions(on: disk, cacheBytes: cacheBytes),
+                mutant: mutant)
             let (log, recovered) = try WriteAheadLog.open(
                 Self.logDirectory, identity: Self.identity, options: options, system: disk, hasThread: false)
             try snapshots.beginLoading(recovered)

@@ -71,6 +71,13 @@ package final class SimulatedFileSystem: FileSystem, @unchecked Sendable {
         return bytes.cached
     }
 
+    /// Opens a file whose reads see its corruption, but are no calls: they never stop the machine, and outlive it. Checkers read the trees
+    /// of processes that have ended.
+    package func peek(_ path: String) throws(StorageError) -> any OpenFile {
+        guard case .file(let bytes)? = entry(path) else { throw .io(operation: "open", path: path, errno: 2) }
+        return PeekedFile(path, bytes)
+    }
+
     /// The files of a directory that are there after any power failure, by name, with the bytes that are synced; the last
     /// names first. No call of a program.
     func durableFiles(_ path: String) -> [(name: String, bytes: FileBytes)] {
@@ -253,13 +260,7 @@ final class SimulatedFile: OpenFile, @unchecked Sendable {
 
     func read(at offset: UInt64, into out: UnsafeMutableRawBufferPointer) throws(StorageError) -> Int {
         try system.check("read", path, life: life)
-        let start = min(Int(offset), bytes.cached.count)
-        let count = min(out.count, bytes.cached.count - start)
-        if bytes.isUnreadable(start, start + count) { throw .io(operation: "read", path: path, errno: 5) }
-        bytes.cached.withUnsafeBytes { source in
-            if count > 0 { out.copyMemory(from: UnsafeRawBufferPointer(rebasing: source[start..<start + count])) }
-        }
-        return count
+        return try PeekedFile(path, bytes).read(at: offset, into: out)
     }
 
     func write(_ parts: [UnsafeRawBufferPointer], at offset: UInt64) throws(StorageError) {

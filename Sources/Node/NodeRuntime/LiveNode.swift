@@ -7,6 +7,7 @@ import NIOPosix
 package import NodeAPI
 import NodeCore
 import Primitives
+import ReplicaStorage
 package import Storage
 import Synchronization
 package import Transport
@@ -158,7 +159,12 @@ package final class LiveNode: Sendable {
         loop.start(names: names) { interpreter.interpret($0) }
         parts.loader.start(logger: logger, post: { [loop] in loop.post($0) }, onFault: { [weak self] in self?.failed($0) })
         // An operator who sets a limit on files has taken over the budget.
-        if config.limits.files == nil { memory.start { [loop] in loop.post(.memory(spareBytes: $0)) } }
+        if config.limits.files == nil {
+            memory.start { [loop, store = snapshots.snapshots, total = MemoryLimit.bytes()] spare in
+                loop.post(.memory(spareBytes: spare))
+                store.resizeCache(to: MemoryLimit.leafCacheBytes(memory: total, available: spare + UInt64(store.cachedBytes)))
+            }
+        }
         watchdog.start(activity: { interpreter.diskActivity }, post: { [loop] in loop.post($0) })
         let directories = PeerDirectories(directory, known: parts.peerDirectories, network: network, logger: logger)
         removedPeers.start(loop: loop, network: network, directories: directories, clock: clock, logger: logger)

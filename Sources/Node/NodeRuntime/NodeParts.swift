@@ -58,9 +58,18 @@ struct NodeParts {
         let system = POSIXFileSystem(gate: syncGate)
         let store = try ChunkStore(directory.chunks, options: options, system: system)
         try BucketMaintenance.requireOwnPrefix(store)
-        let snapshotStore = try ReplicaSnapshots(directory.snapshots, system: system)
+        var leaves = LeafOptions(cacheBytes: MemoryLimit.leafCacheBytes())
+        // The caller may be the event loop, which an orderly shutdown would wait for. Ending here is as safe as a crash.
+        leaves.stop = { [mark = DamageMark(in: directory.snapshots)] reason in
+            mark.set()
+            logger.critical(
+                "the node stops, because a page of metadata cannot be read",
+                metadata: ["cause": "\(reason)", "hint": "start it again; it then fetches damaged pages from the other nodes"])
+            _exit(1)
+        }
+        let snapshotStore = try ReplicaSnapshots(directory.snapshots, system: system, leaves: leaves)
         let (log, recovered) = try WriteAheadLog.open(directory.log, identity: identity, system: system)
-        let loader = ReplicaLoader(snapshotStore)
+        let loader = ReplicaLoader(snapshotStore, mark: DamageMark(in: directory.snapshots))
         var restored = try loader.restoreFirst(recovered)
         restored.fenced = try directory.fencedNodes()
         let peerDirectories = try directory.peerDirectories()

@@ -5,15 +5,21 @@ import Synchronization
 
 /// The stored pages of all file systems on a node. Equal pages are stored once, and share their memory after a load.
 ///
-/// Every page that a snapshot refers to is also in memory. Compaction and repair therefore write from memory, and never copy corruption.
+/// Inner pages are always in memory, and leaves while the `LeafCache` keeps them. Compaction and repair write a page from memory, or
+/// else verify it, so they never copy corruption. A leaf that has neither copy is *damaged* until `repair` gets it from another node.
 ///
-/// Loads may run on any thread. All other calls that change something must not overlap, and `collect` must not be called before the last
-/// load has succeeded: until then, a page without references may belong to a snapshot that is still on the disk.
+/// Loads and reads may run on any thread. All other calls that change something must not overlap, and `collect` must not be called before
+/// the last load has succeeded: until then, a page without references may belong to a snapshot that is still on the disk.
 final class PageStore: Sendable {
-    private struct Location {
+    struct Location {
         let segment: UInt64
         let offset: UInt64
         let length: UInt32
+    }
+
+    enum Found {
+        case memory(AddressedPage)
+        case disk(Location, PageFiles.Reader)
     }
 
     private struct State {
@@ -22,157 +28,157 @@ final class PageStore: Sendable {
         var stored: [Digest: Location] = [:]
         /// The segments whose index was corrupt at the start, and why.
         var corrupt: [(number: UInt64, error: StorageError)] = []
+        var damaged: [Digest: StorageError] = [:]
         var nextNumber: UInt64 = 1
         var lastScrubbed: UInt64 = 0
     }
 
+    /// Every segment is open, so a group's segments of less than an eighth of the full size are merged once there are this many.
+    private static let smallSegmentLimit = 8
+    /// More damaged leaves are found again once these have been repaired.
+    private static let damagedLimit = 65_536
+
+    let cache: LeafCache
     private let files: PageFiles
+    private let options: LeafOptions
     private let segmentBytes: Int
     private let state: Mutex<State>
 
-    init(_ files: PageFiles, segmentBytes: Int) throws(StorageError) {
-        var state = State()
+    init(_ files: PageFiles, segmentBytes: Int, leaves options: LeafOptions) throws(StorageError) {
+        var (state, segments) = (State(), [(number: UInt64, slots: [PageSegment.Slot])]())
         for number in try files.numbers() {
             state.nextNumber = number + 1
             do throws(StorageError) {
-                let segment = try files.index(of: number)
-                state.table.addSegment(number, of: segment.group, bytes: segment.slots.reduce(0) { $0 + Int($1.length) })
-                // An interrupted compaction leaves two copies. The later one may be the repair of the earlier.
-                for slot in segment.slots {
-                    state.stored[slot.address] = Location(segment: number, offset: slot.offset, length: slot.length)
-                }
+                let (segment, file) = (try files.index(of: number), try Self.open(number, files, options))
+                let bytes = segment.slots.reduce(0) { $0 + Int($1.length) }
+                state.table.addSegment(number, PageTable.Segment(group: segment.group, file: file, bytes: bytes))
+                segments.append((number, segment.slots))
             } catch {
                 guard case .corrupt = error else { throw error }
                 state.corrupt.append((number, error))
             }
         }
-        (self.files, self.segmentBytes) = (files, segmentBytes)
+        state.stored.reserveCapacity(segments.reduce(0) { $0 + $1.slots.count })
+        // An interrupted compaction leaves two copies. The later one may be the repair of the earlier.
+        for (number, slots) in segments {
+            for slot in slots { state.stored[slot.address] = Location(segment: number, offset: slot.offset, length: slot.length) }
+        }
+        (self.files, self.segmentBytes, self.options, cache) = (files, segmentBytes, options, LeafCache(options))
         self.state = Mutex(state)
+    }
+
+    deinit { cache.close() }
+
+    private static func open(_ number: UInt64, _ files: PageFiles, _ options: LeafOptions) throws(StorageError) -> PageFiles.Reader {
+        guard let open = options.open else { return try files.open(number) }
+        return PageFiles.Reader(files.path(number), try open(files.path(number)))
     }
 
     /// A page that is stored, with all pages below it.
     func page(at address: Digest) -> AddressedPage? { state.withLock { $0.table[address] } }
 
     var usage: PageUsage {
-        state.withLock { state in
+        let cached = cache.usage
+        return state.withLock { state in
             let segments = state.table.segments.values
             return PageUsage(
                 pages: state.table.count, segments: segments.count, bytes: segments.reduce(0) { $0 + $1.bytes },
-                liveBytes: segments.reduce(0) { $0 + $1.liveBytes })
+                liveBytes: segments.reduce(0) { $0 + $1.liveBytes }, leafBytes: cached.leafBytes, cachedBytes: cached.cachedBytes,
+                damagedLeaves: state.damaged.count)
         }
     }
 
     func retain(_ roots: [Digest]) { state.withLock { for root in roots { $0.table.retain(root) } } }
     func release(_ roots: [Digest]) { state.withLock { for root in roots { $0.table.release(root) } } }
 
+    private func place(_ page: AddressedPage, at location: Location, _ state: inout State) -> AddressedPage {
+        let placed = state.table.place(page, in: location.segment, length: location.length)
+        if placed.page.height == 0, let file = state.table.segments[location.segment]?.file {
+            cache.list(placed.page, at: LeafCache.Place(file: file, offset: location.offset, length: location.length))
+        }
+        return placed
+    }
+
     // MARK: Loading
 
-    /// Loads the trees of one snapshot.
-    struct Loader {
-        private enum Source {
-            case memory(AddressedPage)
-            case disk(Location)
+    private func locate(_ reference: PageReference, _ state: inout State) throws(StorageError) -> Found {
+        if let known = state.table[reference.address] { return .memory(known) }
+        if let location = state.stored[reference.address], let file = state.table.segments[location.segment]?.file {
+            return .disk(location, file)
         }
+        throw state.corrupt.first?.error ?? .corrupt(path: files.directory, offset: 0, what: "page \(reference.address) is in no segment")
+    }
 
-        private let store: PageStore
-        private var open: [(number: UInt64, reader: PageFiles.Reader)] = []
-        private var values = SharedValues()
+    func locate(_ references: [PageReference]) throws(StorageError) -> [Found] {
+        try state.withLock { state throws(StorageError) in try references.map { one throws(StorageError) in try locate(one, &state) } }
+    }
 
-        init(_ store: PageStore) { self.store = store }
-
-        mutating func tree(_ root: PageReference) throws(StorageError) -> AddressedPage {
-            defer { values.beginVersions() }
-            return try pages([root])[0]
+    /// Returns the table's page, which is an equal one if that was added first.
+    func add(_ page: AddressedPage, at location: Location) -> AddressedPage {
+        state.withLock { state in
+            if let known = state.table[page.address] { return known }
+            return place(page, at: location, &state)
         }
+    }
 
-        /// Siblings that were stored together are read with one call.
-        private mutating func pages(_ references: [PageReference]) throws(StorageError) -> [AddressedPage] {
-            let sources = try store.state.withLock { state throws(StorageError) in
-                try references.map { reference throws(StorageError) -> Source in
-                    if let known = state.table[reference.address] { return .memory(known) }
-                    if let location = state.stored[reference.address] { return .disk(location) }
-                    throw state.corrupt.first?.error
-                        ?? .corrupt(path: store.files.directory, offset: 0, what: "page \(reference.address) is in no segment")
+    /// Growing the table step by step would take a quarter of a large load.
+    func reserve(pages count: Int) { state.withLock { $0.table.reserve(min(count, $0.stored.count)) } }
+
+    /// Adds leaves without reading them.
+    func addLeaves(_ references: [PageReference], salt: UInt64) throws(StorageError) -> [AddressedPage] {
+        try state.withLock { state throws(StorageError) in
+            try references.map { reference throws(StorageError) -> AddressedPage in
+                switch try locate(reference, &state) {
+                case .memory(let known): return known
+                case .disk(let location, _): return place(AddressedPage(absentLeaf: reference, salt: salt), at: location, &state)
                 }
             }
-            var (pages, run) = ([AddressedPage](), ArraySlice<UInt8>())
-            pages.reserveCapacity(references.count)
-            for (index, source) in sources.enumerated() {
-                switch source {
-                case .memory(let page): pages.append(page)
-                case .disk(let location):
-                    if run.isEmpty { run = try readRun(from: location, followedBy: sources[(index + 1)...])[...] }
-                    pages.append(try page(references[index], from: run.prefix(Int(location.length)), at: location))
-                    run = run.dropFirst(Int(location.length))
-                }
-            }
-            return pages
         }
+    }
 
-        private mutating func readRun(from first: Location, followedBy others: ArraySlice<Source>) throws(StorageError) -> [UInt8] {
-            var length = UInt64(first.length)
-            for source in others {
-                guard case .disk(let next) = source, next.segment == first.segment, next.offset == first.offset + length else { break }
-                length += UInt64(next.length)
-            }
-            return try reader(first.segment).read(at: first.offset, count: Int(length))
-        }
+    /// Reads the leaves of these trees that are not in memory. Throws if one is damaged.
+    func verifyLeaves(under roots: [Digest]) throws(StorageError) {
+        try forEachLeaf(under: roots) { leaf throws(StorageError) in try cache.load(leaf) }
+    }
 
-        private mutating func page(_ reference: PageReference, from bytes: ArraySlice<UInt8>, at location: Location) throws(StorageError)
-            -> AddressedPage
-        {
-            func corrupt(_ error: PageError) -> StorageError {
-                .corrupt(path: store.files.path(location.segment), offset: location.offset, what: error.description)
-            }
-            let decoded: DecodedPage
-            do { decoded = try DecodedPage(bytes, as: reference) { values.share($0) } } catch { throw corrupt(error) }
-            let children = decoded.children.isEmpty ? [] : try pages(decoded.children)
-            let whole: AddressedPage
-            do { whole = try decoded.assembled(with: children) } catch { throw corrupt(error) }
-            return store.state.withLock { $0.table.insert(whole, in: location.segment, length: location.length) }
-        }
+    /// Reads as many of their leaves as the cache has room for.
+    func warm(_ roots: [Digest]) { load(under: roots) { cache.hasRoom(for: $0) } }
 
-        private mutating func reader(_ number: UInt64) throws(StorageError) -> PageFiles.Reader {
-            if let known = open.last(where: { $0.number == number }) { return known.reader }
-            let reader = try store.files.open(number)
-            open = open.suffix(31) + [(number, reader)]
-            return reader
+    func findDamage(under roots: [Digest]) { load(under: roots) { _ in true } }
+
+    private func load(under roots: [Digest], where isWanted: (TreePage) -> Bool) {
+        try? forEachLeaf(under: roots) { leaf in
+            guard !leaf.isResident, isWanted(leaf) else { return }
+            do throws(StorageError) { try cache.load(leaf) } catch { noteDamage(error, to: leaf.reference.address) }
         }
+    }
+
+    private func forEachLeaf(under roots: [Digest], _ body: (TreePage) throws(StorageError) -> Void) throws(StorageError) {
+        var seen: Set<Digest> = []
+        func visit(_ page: TreePage) throws(StorageError) {
+            guard page.height > 0 else { return try body(page) }
+            if seen.insert(page.reference.address).inserted { for child in page.children { try visit(child) } }
+        }
+        for root in roots { if let found = page(at: root) { try visit(found.page) } }
     }
 
     // MARK: Saving
 
-    /// Pages on their way into one segment.
-    private struct Batch {
-        private(set) var content = XDRWriter()
-        private(set) var pages: [(page: AddressedPage, length: UInt32)] = []
-        private(set) var addresses: Set<Digest> = []
-
-        mutating func append(_ page: AddressedPage) {
-            let start = content.bytes.count
-            page.encode(to: &content)
-            pages.append((page, UInt32(content.bytes.count - start)))
-            addresses.insert(page.address)
-        }
-    }
-
     /// Makes the trees durable, and takes one reference to each root. It visits only the pages that are not stored, and returns their
     /// bytes. After an error it has taken no reference.
     func save(_ roots: [AddressedPage], of group: GroupID) throws(StorageError) -> Int {
-        var (batch, added, bytes) = (Batch(), [Digest](), 0)
+        var (batch, added, bytes) = (PageBatch(), [Digest](), 0)
         func flush() throws(StorageError) {
-            guard !batch.pages.isEmpty else { return }
-            let number = try write(batch, of: group)
-            state.withLock { for (page, length) in batch.pages { $0.table.insert(page, in: number, length: length) } }
+            try write(batch, of: group)
             added += batch.pages.map(\.page.address)
-            bytes += batch.content.bytes.count
-            batch = Batch()
+            bytes += batch.bytes
+            batch = PageBatch()
         }
         func add(_ page: AddressedPage) throws(StorageError) {
             guard !batch.addresses.contains(page.address), self.page(at: page.address) == nil else { return }
             for child in page.children { try add(child) }
-            batch.append(page)
-            if batch.content.bytes.count >= segmentBytes { try flush() }
+            try batch.append(page) { writer throws(StorageError) in try cache.encode(page, to: &writer) }
+            if batch.bytes >= segmentBytes { try flush() }
         }
         do throws(StorageError) {
             for root in roots { try add(root) }
@@ -185,39 +191,87 @@ final class PageStore: Sendable {
         return bytes
     }
 
-    private func write(_ batch: Batch, of group: GroupID) throws(StorageError) -> UInt64 {
+    /// Writes a segment, which then holds the live copy of each of its pages.
+    private func write(_ batch: PageBatch, of group: GroupID) throws(StorageError) {
+        let pages = batch.pages
+        guard !pages.isEmpty else { return }
         let number = state.withLock { state in
             state.nextNumber += 1
             return state.nextNumber - 1
         }
-        try files.write(number, batch.content.bytes, pages: batch.pages.map { ($0.page.address, $0.length) }, of: group)
-        state.withLock { $0.table.addSegment(number, of: group, bytes: batch.content.bytes.count) }
-        return number
+        try files.write(number, batch.content, pages: pages.map { ($0.page.address, $0.length) }, of: group)
+        let file: PageFiles.Reader
+        do throws(StorageError) { file = try Self.open(number, files, options) } catch {
+            try? files.remove(number)
+            throw error
+        }
+        state.withLock { state in
+            state.table.addSegment(number, PageTable.Segment(group: group, file: file, bytes: batch.bytes))
+            var offset = PageSegment.firstOffset
+            for (page, length) in pages {
+                _ = place(page, at: Location(segment: number, offset: offset, length: length), &state)
+                if !state.damaged.isEmpty { state.damaged[page.address] = nil }
+                offset += UInt64(length)
+            }
+        }
     }
 
-    // MARK: Freeing and repairing
+    // MARK: Freeing
 
     /// Frees the pages without references, and rewrites the segments that are at least half dead. A byte is thus rewritten only after
-    /// another has died, and the segments take less than twice the live pages.
+    /// another has died, or while its segment is small, and the segments take less than twice the live pages.
     func collect() throws(StorageError) {
         let (wasteful, corrupt) = state.withLock { state in
             state.stored = [:]
-            state.table.freeUnused()
+            state.table.freeUnused { cache.unlist($0.page) }
+            state.damaged = state.damaged.filter { [table = state.table] in table[$0.key] != nil }
             return (state.table.wasteful(), state.corrupt.map(\.number))
         }
+        cache.dropUnlisted()
         // All snapshots were loaded without them.
         for number in corrupt { try files.remove(number) }
         state.withLock { $0.corrupt = [] }
-        for number in wasteful { try rewrite(number) }
+        for number in wasteful { _ = try rewrite([number]) }
+        for small in state.withLock({ $0.table.smallSegments(below: segmentBytes / 8, count: Self.smallSegmentLimit) }) {
+            _ = try rewrite(small)
+        }
     }
 
     /// Rewrites the segments that have any dead page of one of these groups.
     func erase(where isGone: (GroupID) -> Bool) throws(StorageError) {
         let segments = state.withLock { $0.table.segments }
         for number in segments.filter({ isGone($0.value.group) && $0.value.liveBytes < $0.value.bytes }).keys.sorted() {
-            try rewrite(number)
+            if let damage = try rewrite([number]) { throw damage }
         }
     }
+
+    /// Removes segments of one group once their live pages are durable in new ones. A segment with a damaged leaf stays for that leaf,
+    /// and the damage is returned.
+    private func rewrite(_ numbers: [UInt64]) throws(StorageError) -> StorageError? {
+        guard let group = state.withLock({ $0.table.segments[numbers[0]]?.group }) else { return nil }
+        func liveBytes(_ number: UInt64) -> Int? { state.withLock { $0.table.segments[number]?.liveBytes } }
+        var batch = PageBatch()
+        var damage: StorageError?
+        for number in numbers where liveBytes(number) != 0 {
+            let addresses = (try? files.index(of: number))?.slots.map(\.address)
+            for page in state.withLock({ $0.table.pages(in: number, among: addresses) }) {
+                do throws(StorageError) {
+                    try batch.append(page) { writer throws(StorageError) in try cache.encode(page, to: &writer) }
+                } catch {
+                    noteDamage(error, to: page.address)
+                    damage = error
+                }
+            }
+        }
+        try write(batch, of: group)
+        for number in numbers where liveBytes(number) == 0 {
+            try files.remove(number)
+            state.withLock { $0.table.removeSegment(number) }
+        }
+        return damage
+    }
+
+    // MARK: Repairing
 
     /// Verifies the next segment, and rewrites it if it is damaged. Returns nil at the end of a round.
     func scrub() throws(StorageError) -> PageScrubStep? {
@@ -227,33 +281,36 @@ final class PageStore: Sendable {
         }
         guard let (number, bytes) = next else { return nil }
         do throws(StorageError) { try files.verify(number) } catch {
-            try rewrite(number)
-            return PageScrubStep(bytes: bytes, repaired: error)
+            return PageScrubStep(bytes: bytes, repaired: try rewrite([number]) == nil ? error : nil)
         }
         return PageScrubStep(bytes: bytes, repaired: nil)
     }
 
-    /// Removes a segment once its live pages are durable in a new one.
-    private func rewrite(_ number: UInt64) throws(StorageError) {
-        guard let segment = state.withLock({ $0.table.segments[number] }) else { return }
-        if segment.liveBytes > 0 {
-            let addresses = (try? files.index(of: number))?.slots.map(\.address)
-            var batch = Batch()
-            for page in state.withLock({ $0.table.pages(in: number, among: addresses) }) { batch.append(page) }
-            let new = try write(batch, of: segment.group)
-            state.withLock { for (page, _) in batch.pages { $0.table.move(page.address, to: new) } }
+    /// Lets the round in progress continue at this share of the segments, from 0 to 1.
+    func moveScrub(to share: Double) {
+        state.withLock { state in
+            let numbers = state.table.segments.keys.sorted()
+            state.lastScrubbed = numbers.prefix(Int(share * Double(numbers.count))).last ?? 0
         }
-        precondition(state.withLock { $0.table.segments[number]?.liveBytes } == 0, "segment \(number) still has live pages")
-        try files.remove(number)
-        state.withLock { $0.table.removeSegment(number) }
     }
-}
 
-/// Lets the versions of a file system share their large values, such as inline content, as they did before they were stored. The live
-/// tree comes first and is left out, because its values rarely repeat.
-struct SharedValues {
-    private var known: Set<[UInt8]>?
+    private func noteDamage(_ error: StorageError, to address: Digest) {
+        state.withLock { if $0.damaged.count < Self.damagedLimit { $0.damaged[address] = error } }
+    }
 
-    mutating func beginVersions() { if known == nil { known = [] } }
-    mutating func share(_ value: [UInt8]) -> [UInt8] { known?.insert(value).memberAfterInsert ?? value }
+    var damaged: [(address: Digest, cause: StorageError)] { state.withLock { $0.damaged }.sorted { $0.key < $1.key }.map { ($0, $1) } }
+
+    /// Stores those of the pages that replace a damaged leaf, and returns their number.
+    func repair(with pages: [ArraySlice<UInt8>]) throws(StorageError) -> Int {
+        var batches: [GroupID: PageBatch] = [:]
+        for bytes in pages {
+            let address = SHA256.hash(bytes)
+            guard state.withLock({ $0.damaged[address] != nil }), let page = page(at: address),
+                let group = state.withLock({ $0.table.group(of: address) }), batches[group]?.addresses.contains(address) != true
+            else { continue }
+            try batches[group, default: PageBatch()].append(page) { $0.write(fixed: bytes) }
+        }
+        for (group, batch) in batches.sorted(by: { $0.key < $1.key }) { try write(batch, of: group) }
+        return batches.values.reduce(0) { $0 + $1.addresses.count }
+    }
 }

@@ -1,12 +1,14 @@
 import Namespace
 import Primitives
+import Storage
 
-/// The pages that are both in memory and durable, with the references to each, and what is live in each segment.
+/// The durable pages of the loaded snapshots, with the references to each, and what is live in each segment.
 ///
 /// A page is added only after its children, and holds one reference to each. Counts are never stored: loading the snapshots restores them.
 struct PageTable {
     struct Segment {
         let group: GroupID
+        let file: PageFiles.Reader
         /// Of all its pages, and of those that are in the table.
         let bytes: Int
         var liveBytes = 0
@@ -30,8 +32,13 @@ struct PageTable {
 
     subscript(address: Digest) -> AddressedPage? { entries[address]?.page }
 
-    mutating func addSegment(_ number: UInt64, of group: GroupID, bytes: Int) {
-        segments[number] = Segment(group: group, bytes: bytes)
+    mutating func reserve(_ count: Int) { if count > entries.capacity { entries.reserveCapacity(count) } }
+
+    /// The group of the segment that has a page.
+    func group(of address: Digest) -> GroupID? { entries[address].flatMap { segments[$0.segment]?.group } }
+
+    mutating func addSegment(_ number: UInt64, _ segment: Segment) {
+        segments[number] = segment
         changed.insert(number)
     }
 
@@ -39,13 +46,18 @@ struct PageTable {
         precondition(segments.removeValue(forKey: number)?.liveBytes == 0, "segment \(number) has live pages")
     }
 
-    /// Returns the table's page, which is an equal one if that was added first. Without a reference, it goes at the next `freeUnused`.
-    @discardableResult
-    mutating func insert(_ page: AddressedPage, in segment: UInt64, length: UInt32) -> AddressedPage {
-        if let known = entries[page.address] { return known.page }
+    /// Adds a page, or moves the equal one that was added first, and returns that. Without a reference, it goes at the next `freeUnused`.
+    mutating func place(_ page: AddressedPage, in segment: UInt64, length: UInt32) -> AddressedPage {
+        segments[segment]?.liveBytes += Int(length)
+        if let index = entries.index(forKey: page.address) {
+            let old = entries.values[index]
+            segments[old.segment]?.liveBytes -= Int(old.length)
+            changed.insert(old.segment)
+            entries.values[index].segment = segment
+            return old.page
+        }
         for child in page.children { retain(child.address) }
         entries[page.address] = Entry(page: page, segment: segment, length: length)
-        segments[segment]?.liveBytes += Int(length)
         return page
     }
 
@@ -64,13 +76,14 @@ struct PageTable {
     mutating func abandon(_ addresses: [Digest]) { candidates += addresses }
 
     /// Drops the pages without references. It costs what has become unused.
-    mutating func freeUnused() {
+    mutating func freeUnused(_ didFree: (AddressedPage) -> Void) {
         while let address = candidates.popLast() {
             guard let entry = entries[address], entry.references == 0 else { continue }
             entries[address] = nil
             segments[entry.segment]?.liveBytes -= Int(entry.length)
             changed.insert(entry.segment)
             for child in entry.page.children { release(child.address) }
+            didFree(entry.page)
         }
     }
 
@@ -86,11 +99,9 @@ struct PageTable {
         return all.compactMap { address in entries[address].flatMap { $0.segment == segment ? $0.page : nil } }
     }
 
-    mutating func move(_ address: Digest, to segment: UInt64) {
-        guard let index = entries.index(forKey: address) else { return }
-        let entry = entries.values[index]
-        segments[entry.segment]?.liveBytes -= Int(entry.length)
-        segments[segment]?.liveBytes += Int(entry.length)
-        entries.values[index].segment = segment
+    /// For each group with `count` or more segments below `bytes`, the oldest of them.
+    func smallSegments(below bytes: Int, count: Int) -> [[UInt64]] {
+        let small = Dictionary(grouping: segments.filter { $0.value.bytes < bytes }.keys.sorted()) { segments[$0]?.group }
+        return small.values.filter { $0.count >= count }.map { Array($0.prefix(2 * count)) }.sorted { $0[0] < $1[0] }
     }
 }

@@ -50,7 +50,7 @@ package struct PageSender: Sendable {
     }
 }
 
-/// Assembles the state in memory, from the pages that arrive and those that this node has.
+/// Assembles the state from the pages that arrive and those that this node has.
 package struct PageReceiver: Sendable {
     package struct Failure: Error, CustomStringConvertible {
         package let description: String
@@ -66,12 +66,13 @@ package struct PageReceiver: Sendable {
     private var complete: [Digest: AddressedPage] = [:]
     /// Inner pages, which are assembled at the end.
     private var inner: [Digest: DecodedPage] = [:]
-    private var values = SharedValues()
+    private var newLeaves: [AddressedPage] = []
+    private var newLeafBytes = 0
     package private(set) var receivedBytes: UInt64 = 0
     /// Known from the first page on. Only trees with the same salt, which are clones of each other, can share pages.
     package private(set) var salt: UInt64?
 
-    package init() { values.beginVersions() }
+    package init() {}
 
     package var isComplete: Bool { manifest != nil && wanted.isEmpty }
 
@@ -106,10 +107,24 @@ package struct PageReceiver: Sendable {
             return []
         }
         guard let reference = wanted.popFirst() else { throw Failure(description: "a page arrived that was not requested") }
-        let page = try DecodedPage(item, as: reference) { values.share($0) }
+        let page = try DecodedPage(item, as: reference)
         salt = page.salt
-        if page.children.isEmpty { complete[reference.address] = try page.assembled(with: []) } else { inner[reference.address] = page }
-        return page.children
+        guard page.children.isEmpty else {
+            inner[reference.address] = page
+            return page.children
+        }
+        let leaf = try page.assembled(with: [])
+        complete[reference.address] = leaf
+        newLeaves.append(leaf)
+        newLeafBytes += item.count
+        return []
+    }
+
+    /// The leaves that have arrived since the last result, for `ReplicaSnapshots.stage`; nil while they have fewer bytes.
+    package mutating func takeLeaves(atLeast bytes: Int) -> [AddressedPage]? {
+        guard newLeafBytes >= bytes else { return nil }
+        defer { (newLeaves, newLeafBytes) = ([], 0) }
+        return newLeaves
     }
 
     private mutating func wants(_ reference: PageReference, _ find: (Digest) -> AddressedPage?) -> Bool {

@@ -11,6 +11,11 @@ package struct PageUsage: Hashable, Sendable {
     package let segments: Int
     package let bytes: Int
     package let liveBytes: Int
+    /// The bytes of the live leaves, and of those that are in memory.
+    package let leafBytes: Int
+    package let cachedBytes: Int
+    /// The leaves that are known to be corrupt or unreadable, and are not in memory.
+    package let damagedLeaves: Int
 }
 
 /// The result of verifying one page segment.
@@ -36,6 +41,8 @@ package final class ReplicaSnapshots: Sendable {
 
     private struct State {
         var holds: [GroupID: [Hold]] = [:]
+        /// The leaves of unfinished transfers.
+        var staged: [GroupID: [Digest]] = [:]
         /// The groups of the log that have not been loaded; nil before the log is known.
         var unloaded: Set<GroupID>?
     }
@@ -46,24 +53,48 @@ package final class ReplicaSnapshots: Sendable {
     private let mutant: StorageMutant?
     private let state = Mutex(State())
 
-    package init(_ directory: String, system: any FileSystem = .posix, segmentBytes: Int = 32 << 20, mutant: StorageMutant? = nil)
+    package init(
+        _ directory: String, system: any FileSystem = .posix, segmentBytes: Int = 32 << 20, leaves: LeafOptions = LeafOptions(),
+        mutant: StorageMutant? = nil
+    )
         throws(StorageError)
     {
         files = try SnapshotStore(directory, system: system, mutant: mutant)
-        pages = try PageStore(files.pages, segmentBytes: segmentBytes)
+        pages = try PageStore(files.pages, segmentBytes: segmentBytes, leaves: leaves)
         (isReadOnly, self.mutant) = (false, mutant)
     }
 
     /// Loading changes no file.
-    package init(reading directory: String) throws(StorageError) {
+    package init(reading directory: String, leaves: LeafOptions) throws(StorageError) {
         files = SnapshotStore(reading: directory)
-        pages = try PageStore(files.pages, segmentBytes: 0)
+        pages = try PageStore(files.pages, segmentBytes: 0, leaves: leaves)
         (isReadOnly, mutant) = (true, nil)
     }
 
     package var usage: PageUsage { pages.usage }
     package func page(at address: Digest) -> AddressedPage? { pages.page(at: address) }
     package func isLoading(_ group: GroupID) -> Bool { state.withLock { $0.unloaded?.contains(group) == true } }
+
+    // MARK: The cache of leaves
+
+    /// The leaves that have been read from the disk.
+    package var leafReads: UInt64 { pages.cache.usage.reads }
+    package var cachedBytes: Int { pages.cache.usage.cachedBytes }
+
+    /// Whether reading a tree may wait for the disk.
+    package var hasColdLeaves: Bool {
+        let usage = pages.cache.usage
+        return usage.cachedBytes < usage.leafBytes
+    }
+
+    /// Any thread may call it.
+    package func resizeCache(to bytes: Int) { pages.cache.resize(to: bytes) }
+
+    /// Fills the cache, with the live trees first. Any thread may call it.
+    package func warmCache() {
+        let holds = state.withLock { $0.holds }.sorted { $0.key < $1.key }.flatMap(\.value)
+        pages.warm(holds.flatMap { $0.roots.prefix(1) } + holds.flatMap { $0.roots.dropFirst() })
+    }
 
     // MARK: Loading
 
@@ -80,10 +111,11 @@ package final class ReplicaSnapshots: Sendable {
     func endLoading(_ group: GroupID) { _ = state.withLock { $0.unloaded?.remove(group) } }
 
     /// Decodes a file while reading it, so that it is never in memory as a whole. Throws if it or one of its pages is unreadable or
-    /// corrupt; returns a failure if all is intact and cannot be decoded.
-    package func load(_ info: SnapshotInfo) throws(StorageError) -> Result<GroupMachine, MachineSnapshotError> {
+    /// corrupt; returns a failure if all is intact and cannot be decoded. With `readsLeaves` false, it neither reads nor verifies leaves.
+    package func load(_ info: SnapshotInfo, readsLeaves: Bool = true) throws(StorageError) -> Result<GroupMachine, MachineSnapshotError> {
         let reader = SnapshotReader(info, in: files)
-        var (loader, roots) = (PageStore.Loader(pages), [Digest]())
+        let loader = PageLoader(store: pages)
+        var roots: [Digest] = []
         var failure: StorageError?
         func root(_ reference: PageReference) -> AddressedPage? {
             roots.append(reference.address)
@@ -97,6 +129,7 @@ package final class ReplicaSnapshots: Sendable {
         // A corrupt manifest names pages that do not exist, so its own error comes first.
         try reader.finish()
         if let failure { throw failure }
+        if readsLeaves { try pages.verifyLeaves(under: roots) }
         if case .success = decoded, !roots.isEmpty {
             pages.retain(roots)
             hold(Hold(index: info.name.hasSuffix(".seed") ? nil : info.index, name: info.name, roots: roots), for: info.group)
@@ -170,6 +203,16 @@ package final class ReplicaSnapshots: Sendable {
         for hold in holds where isReleased(hold) { pages.release(hold.roots) }
     }
 
+    // MARK: Receiving
+
+    /// Stores leaves that have arrived before the rest of their tree, so that they can leave memory. They stay until `unstage`.
+    package func stage(_ leaves: [AddressedPage], of group: GroupID) throws(StorageError) {
+        _ = try pages.save(leaves, of: group)
+        state.withLock { $0.staged[group, default: []] += leaves.map(\.address) }
+    }
+
+    package func unstage(_ group: GroupID) { pages.release(state.withLock { $0.staged.removeValue(forKey: group) } ?? []) }
+
     // MARK: Sending
 
     /// The newest snapshot that can be sent, and the roots of its trees if it is a manifest. A manifest that the log did not name at
@@ -187,6 +230,7 @@ package final class ReplicaSnapshots: Sendable {
 
     /// Call once the log has forgotten the group.
     package func deleteAll(_ group: GroupID) throws(StorageError) {
+        unstage(group)
         if try files.hasSeeds(group) { try files.deleteSeeds(group) }
         try files.deleteAll(group)
         release(group) { _ in true }
@@ -210,6 +254,27 @@ package final class ReplicaSnapshots: Sendable {
         return true
     }
 
-    /// Verifies the next page segment, and repairs it from memory. Returns nil at the end of a round.
+    // MARK: Repairing
+
+    /// Verifies the next page segment, and rewrites it if it is damaged. Returns nil at the end of a round.
     package func scrub() throws(StorageError) -> PageScrubStep? { mayFree ? try pages.scrub() : nil }
+
+    /// Lets the scrub continue at this share of the segments, from 0 to 1.
+    package func moveScrub(to share: Double) { pages.moveScrub(to: share) }
+
+    /// Reads all leaves of a group, and adds those that fail to `damagedLeaves`. Any thread may call it.
+    package func findDamage(in group: GroupID) { pages.findDamage(under: state.withLock { $0.holds[group] ?? [] }.flatMap(\.roots)) }
+
+    /// The leaves that only another node can repair.
+    package var damagedLeaves: [(address: Digest, cause: StorageError)] { pages.damaged }
+
+    /// The verified bytes of a page; nil if this node has no intact copy.
+    package func bytes(ofPageAt address: Digest) -> [UInt8]? {
+        var writer = XDRWriter()
+        guard let page = pages.page(at: address), (try? pages.cache.encode(page, to: &writer)) != nil else { return nil }
+        return writer.bytes
+    }
+
+    /// Stores those of the pages that replace a damaged leaf, and returns their number.
+    package func repair(with copies: [ArraySlice<UInt8>]) throws(StorageError) -> Int { try pages.repair(with: copies) }
 }

@@ -49,17 +49,21 @@ package enum ReplicaStorage {
     }
 
     /// What the log and the snapshots hold, as Raft wants it. Call `ReplicaSnapshots.beginLoading` first. Throws `ReplicaDamage`,
-    /// `ReplicaRefusal` and the disk's errors.
-    package static func restore(_ recovered: [RecoveredGroup], _ snapshots: ReplicaSnapshots) throws -> NodeState.Restored {
+    /// `ReplicaRefusal` and the disk's errors. `readsLeaves` is that of `ReplicaSnapshots.load`. `verify` runs while the group still
+    /// counts as loading.
+    package static func restore(
+        _ recovered: [RecoveredGroup], _ snapshots: ReplicaSnapshots, readsLeaves: Bool = true, verify: (GroupID) throws -> Void = { _ in }
+    ) throws -> NodeState.Restored {
         var out = NodeState.Restored()
         for group in recovered {
-            let (metadata, machine, seeds) = try state(of: group, snapshots)
+            let (metadata, machine, seeds) = try state(of: group, snapshots, readsLeaves: readsLeaves)
             let entries = try group.entries.map { try RaftEntry(xdr: $0.payload) }
             let hard = try group.hardState.map { try HardState(xdr: $0) } ?? HardState()
             let raft = RaftRestored(hardState: hard, snapshot: metadata, entries: entries, initialConfiguration: .empty)
             if let problem = raft.problem { throw ReplicaRefusal(group: group.group, problem: problem) }
             out.groups.append((group.group, raft, machine))
             out.seeds += seeds.map { (group.group, $0) }
+            try verify(group.group)
             snapshots.endLoading(group.group)
         }
         return out
@@ -67,14 +71,14 @@ package enum ReplicaStorage {
 
     /// The snapshot that a group's log begins with, and the seeds that its entries may need. Throws `ReplicaDamage` if one is
     /// corrupt or missing.
-    package static func state(of group: RecoveredGroup, _ snapshots: ReplicaSnapshots) throws -> (
+    package static func state(of group: RecoveredGroup, _ snapshots: ReplicaSnapshots, readsLeaves: Bool = true) throws -> (
         SnapshotMetadata?, GroupMachine?, [GroupMachine]
     ) {
         func damage(_ path: String, _ offset: UInt64, _ what: String) -> ReplicaDamage {
             ReplicaDamage(group: group.group, compacted: group.compactedIndex, path: path, offset: offset, what: what)
         }
         func load(_ info: SnapshotInfo) throws -> GroupMachine {
-            switch try snapshots.load(info) {
+            switch try snapshots.load(info, readsLeaves: readsLeaves) {
             case .success(let machine): return machine
             case .failure(let error): throw damage(snapshots.files.path(of: info), 0, error.cause)
             }

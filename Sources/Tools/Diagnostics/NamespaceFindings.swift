@@ -81,6 +81,8 @@ package struct NamespaceFindings {
     }
 
     private mutating func check(_ name: String, _ path: String) throws {
+        // Every page segment stays open.
+        OpenFileLimit.raise()
         let node = try reporting(path) { () throws(NodeStartError) in try StoppedNode(path) }
         defer { node.close() }
         let progress = ProgressLine("\(Self.operation) \(name)", total: nil)

@@ -14,6 +14,7 @@ package enum SnapshotRepair {
     /// What was done for one node's directory, in sentences.
     package static func run(_ name: String, _ path: String, from cluster: any ClusterSelection, isConfirmed: Bool) async throws -> [String]
     {
+        OpenFileLimit.raise()
         let repair: ReplicaRepair
         do {
             repair = try ReplicaRepair(path)

@@ -9,6 +9,7 @@ extension AddressedPage {
         guard page.height == 0 else {
             writer.write(page.keys)
             for child in children { child.reference.encode(to: &writer) }
+            if page.height == PageSummary.height { page.summary.encode(to: &writer) }
             return
         }
         let entries = page.entries
@@ -23,14 +24,15 @@ extension AddressedPage {
 /// A page that was read and verified, and that may still lack its children.
 package struct DecodedPage: Sendable {
     private let reference: PageReference
-    private let height: Int
+    package let height: Int
     package let salt: UInt64
     private var keys: [NamespaceKey] = []
-    private var entries: PackedEntries?
+    private var summary: PageSummary?
+    /// Nil for an inner page.
+    package private(set) var entries: PackedEntries?
     package private(set) var children: [PageReference] = []
 
-    /// `share` may replace a large value with an equal one that is in memory already.
-    package init(_ bytes: ArraySlice<UInt8>, as reference: PageReference, share: ([UInt8]) -> [UInt8] = { $0 }) throws(PageError) {
+    package init(_ bytes: ArraySlice<UInt8>, as reference: PageReference) throws(PageError) {
         guard SHA256.hash(bytes) == reference.address else { throw PageError(reference, "it does not match its address") }
         self.reference = reference
         var reader = XDRReader(bytes)
@@ -38,10 +40,11 @@ package struct DecodedPage: Sendable {
             (height, salt) = (Int(try reader.uint32()), try reader.uint64())
             guard height <= NamespaceTree.Records.maximumLevel else { throw .badValue(what: "height", value: UInt64(height)) }
             if height == 0 {
-                entries = try Self.leaf(from: &reader, share: share)
+                entries = try Self.leaf(from: &reader)
             } else {
                 keys = try reader.array()
                 for _ in 0...keys.count { children.append(try PageReference(from: &reader)) }
+                if height == PageSummary.height { summary = try PageSummary(from: &reader) }
             }
             try reader.finish()
         } catch { throw PageError(reference, "\(error)") }
@@ -50,15 +53,14 @@ package struct DecodedPage: Sendable {
         }
     }
 
-    private static func leaf(from reader: inout XDRReader, share: ([UInt8]) -> [UInt8]) throws(XDRError) -> PackedEntries {
+    private static func leaf(from reader: inout XDRReader) throws(XDRError) -> PackedEntries {
         let count = try reader.count()
         let image = try reader.opaque()
         var attachments: [[UInt8]] = []
         if try reader.bool() {
             attachments.reserveCapacity(count)
             for _ in 0..<count {
-                let value = try reader.opaque(limit: NamespaceLimits.xattrBytes)
-                attachments.append(value.isEmpty ? [] : share(Array(value)))
+                attachments.append(Array(try reader.opaque(limit: NamespaceLimits.xattrBytes)))
             }
         }
         guard let entries = image.withUnsafeBytes({ PackedEntries(image: $0, count: count, attachments: attachments) }) else {
@@ -81,7 +83,9 @@ package struct DecodedPage: Sendable {
         guard pages.elementsEqual(children, by: { $0.reference == $1 && $0.page.height == height - 1 && $0.salt == salt }) else {
             throw PageError(reference, "its children are not those that it names")
         }
-        return AddressedPage(TreePage(height: height, keys: keys, children: pages.map(\.page)), salt: salt, verifiedAs: reference)
+        let page = TreePage(height: height, keys: keys, children: pages.map(\.page))
+        if let summary { page.caches.summary.fill(summary) }
+        return AddressedPage(page, salt: salt, verifiedAs: reference)
     }
 }
 

@@ -32,15 +32,28 @@ package struct PageReference: Hashable, Sendable, XDRCodable {
     }
 }
 
-/// A page of a tree with its address. All pages below it have theirs too.
-package struct AddressedPage: Sendable {
-    private final class Address: Sendable {
-        let value: Digest
-        let records: Int
-        init(_ value: Digest, records: Int) { (self.value, self.records) = (value, records) }
+private final class CachedAddress: Sendable {
+    let value: Digest
+    let records: Int
+    init(_ value: Digest, records: Int) { (self.value, self.records) = (value, records) }
+}
+
+extension TreePage {
+    /// Only for the page of an `AddressedPage`.
+    package var reference: PageReference {
+        guard let digest = knownDigest else { preconditionFailure("an addressed page has a digest") }
+        return PageReference(address: cachedAddress.value, digest: digest, records: cachedAddress.records)
     }
 
-    let page: TreePage
+    fileprivate var cachedAddress: CachedAddress {
+        guard let object = caches.address.object else { preconditionFailure("an addressed page has an address") }
+        return unsafeDowncast(object, to: CachedAddress.self)
+    }
+}
+
+/// A page of a tree with its address. All pages below it have theirs too.
+package struct AddressedPage: Sendable {
+    package let page: TreePage
     let salt: UInt64
 
     /// Hashes the pages that have no address yet, so it costs what has changed.
@@ -55,37 +68,30 @@ package struct AddressedPage: Sendable {
     init(_ page: TreePage, salt: UInt64, verifiedAs reference: PageReference) {
         self.init(page, salt: salt)
         page.assume(reference.digest)
-        page.caches.address.fill(Address(reference.address, records: reference.records))
-        if page.height == PageSummary.height { _ = page.summary }
+        page.caches.address.fill(CachedAddress(reference.address, records: reference.records))
+    }
+
+    /// A leaf that has not been read. The caller gives it a `LeafSource`.
+    package init(absentLeaf reference: PageReference, salt: UInt64) {
+        self.init(TreePage(leaf: PackedEntries(), isResident: false), salt: salt, verifiedAs: reference)
     }
 
     private init(_ page: TreePage, salt: UInt64) { (self.page, self.salt) = (page, salt) }
 
     package var children: [AddressedPage] { page.children.map { AddressedPage($0, salt: salt) } }
-    package var address: Digest { cached.value }
-
-    package var reference: PageReference {
-        guard let digest = page.knownDigest else { preconditionFailure("an addressed page has a digest") }
-        return PageReference(address: cached.value, digest: digest, records: cached.records)
-    }
-
-    private var cached: Address {
-        guard let object = page.caches.address.object else { preconditionFailure("an addressed page has an address") }
-        return unsafeDowncast(object, to: Address.self)
-    }
+    package var address: Digest { page.cachedAddress.value }
+    package var reference: PageReference { page.reference }
 
     private func computeAddress(_ scratch: inout XDRWriter) {
         guard page.caches.address.object == nil else { return }
         var records = page.entries.count
         for child in children {
             child.computeAddress(&scratch)
-            records += child.cached.records
+            records += child.page.cachedAddress.records
         }
-        // A scan on the event loop would otherwise have to compute it.
-        if page.height == PageSummary.height { _ = page.summary }
         scratch.removeAll()
         encode(to: &scratch)
-        page.caches.address.fill(Address(SHA256.hash(scratch.bytes), records: records))
+        page.caches.address.fill(CachedAddress(SHA256.hash(scratch.bytes), records: records))
     }
 }
 
@@ -95,7 +101,7 @@ extension NamespaceState {
 }
 
 extension NamespaceState {
-    /// Computes the digest of every tree from its records, and returns what differs. A load takes digests from the pages' references.
+    /// Computes the digests and summaries of every tree from its records, and returns what differs. A load takes them from inner pages.
     package func digestFaults() -> [String] {
         var checked: Set<Digest> = []
         var faults: [String] = []
@@ -107,6 +113,9 @@ extension NamespaceState {
                 page.height == 0 ? TreePage(leaf: page.entries) : TreePage(height: page.height, keys: page.keys, children: page.children)
             if NamespaceTree.Records(root: fresh, count: 0, salt: stored.salt).digest != page.knownDigest, faults.count < 100 {
                 faults.append("page \(stored.address) does not match its digest")
+            }
+            if page.height == PageSummary.height, !fresh.summary.isEqual(to: page.summary), faults.count < 100 {
+                faults.append("page \(stored.address) does not match its summary")
             }
         }
         for root in roots { check(root) }

@@ -1,7 +1,7 @@
 import Primitives
 
 /// What scans need to know of the thousand or so records below a page of height 1, so that they need not read them again. Versions and
-/// clones share it with the page.
+/// clones share it with the page, and it is stored in the page.
 final class PageSummary: Sendable {
     static var height: Int { 1 }
     /// A longer list would cost more memory than it saves time: each of its chunks then takes a query of the store anyway.
@@ -30,6 +30,23 @@ final class PageSummary: Sendable {
         self.chunks = chunks.count <= Self.chunkLimit ? chunks : nil
         self.inlineBytes = UInt64(inlineBytes)
         self.mayHaveRemovedFiles = mayHaveRemovedFiles
+    }
+
+    init(from reader: inout XDRReader) throws(XDRError) {
+        chunks = try reader.bool() ? try reader.array(limit: Self.chunkLimit) as [ChunkReference] : nil
+        inlineBytes = try reader.uint64()
+        mayHaveRemovedFiles = try reader.bool()
+    }
+
+    func encode(to writer: inout XDRWriter) {
+        writer.write(chunks != nil)
+        if let chunks { writer.write(chunks) }
+        writer.write(inlineBytes)
+        writer.write(mayHaveRemovedFiles)
+    }
+
+    func isEqual(to other: PageSummary) -> Bool {
+        chunks == other.chunks && inlineBytes == other.inlineBytes && mayHaveRemovedFiles == other.mayHaveRemovedFiles
     }
 }
 

@@ -33,6 +33,10 @@ enum DataMessage {
     case pages(token: UInt64, GroupID, metadata: [UInt8], offset: UInt64)
     /// The attachment is the `PageReceiver`'s answer.
     case pagesReceived(token: UInt64, ok: Bool, done: Bool)
+    /// Requests copies of damaged leaves, by their addresses. Requires feature level 24.
+    case leavesWanted([Digest])
+    /// The attachment has those that the sender has, each as an opaque.
+    case leaves
 }
 
 extension DataMessage: XDRCodable {
@@ -100,6 +104,13 @@ extension DataMessage: XDRCodable {
             writer.write(token)
             writer.write(ok)
             writer.write(done)
+        case .leavesWanted(let addresses):
+            writer.write(UInt32(13))
+            writer.write(UInt64(0))
+            writer.write(addresses)
+        case .leaves:
+            writer.write(UInt32(14))
+            writer.write(UInt64(0))
         }
     }
 
@@ -126,6 +137,8 @@ extension DataMessage: XDRCodable {
         case 11:
             self = .pages(token: token, try reader.value(), metadata: Array(try reader.opaque(limit: 1 << 20)), offset: try reader.uint64())
         case 12: self = .pagesReceived(token: token, ok: try reader.bool(), done: try reader.bool())
+        case 13: self = .leavesWanted(try reader.array(limit: LeafRepair.requestLimit))
+        case 14: self = .leaves
         default: throw .badValue(what: "data message", value: UInt64(kind))
         }
     }

@@ -27,7 +27,7 @@ package final class ReplicaRepair: Sendable {
             }
             directory = try DataDirectory(path, identity: identity)
             recovered = try LogCheck.recover(directory.log, identity: identity)
-            let snapshots = try ReplicaSnapshots(reading: directory.snapshots)
+            let snapshots = try ReplicaSnapshots(reading: directory.snapshots, leaves: LeafOptions(cacheBytes: 16 << 20))
             var damages: [ReplicaDamage] = []
             var sound: [RecoveredGroup] = []
             for group in recovered {

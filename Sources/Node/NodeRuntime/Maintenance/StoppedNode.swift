@@ -9,6 +9,8 @@ package final class StoppedNode: Sendable {
     package let node: NodeID
     package let machines: StoredMachines
     private let directory: DataDirectory
+    /// Its cache bounds the memory of the machines' leaves.
+    private let snapshots: ReplicaSnapshots
 
     /// Fails where the directory is no node's, is in use, or holds what no node could start from.
     package init(_ path: String) throws(NodeStartError) {
@@ -19,7 +21,8 @@ package final class StoppedNode: Sendable {
             directory = try DataDirectory(path, identity: identity)
             node = identity.node
             let recovered = try LogCheck.recover(directory.log, identity: identity)
-            machines = StoredMachines(try ReplicaLoader.restore(recovered, ReplicaSnapshots(reading: directory.snapshots)))
+            snapshots = try ReplicaSnapshots(reading: directory.snapshots, leaves: LeafOptions(cacheBytes: MemoryLimit.leafCacheBytes()))
+            machines = StoredMachines(try ReplicaLoader.restore(recovered, snapshots))
         } catch {
             throw error as? NodeStartError ?? NodeStartError("\(error)")
         }

@@ -1,9 +1,11 @@
 import Consensus
 import Logging
 import NIOCore
+import Namespace
 import NodeCore
 import Primitives
 import ReplicaStorage
+import Storage
 import Transport
 
 /// The transfers of snapshots with stored pages, and of seeds: one piece for each round trip, and only the pages that the receiver lacks.
@@ -11,6 +13,8 @@ import Transport
 /// Only the worker of `SnapshotExchange` uses it.
 final class PageExchange: @unchecked Sendable {
     private static let pieceBytes = 4 << 20
+    /// Received leaves go to the disk in parts of this size.
+    private static let stagedBytes = 24 << 20
     /// A transfer without progress for this long has failed. The last answer waits until all pages are on the receiver's disk.
     private static let timeout = Duration.seconds(600)
     /// After this long without progress, another node's transfer may replace the one that a group is receiving.
@@ -42,6 +46,8 @@ final class PageExchange: @unchecked Sendable {
     private let hasSpareMemory: @Sendable () -> Bool
     private var outgoing: [UInt64: Outgoing] = [:]
     private var arriving: [GroupID: Arriving] = [:]
+    /// When each group's last leaves were staged. They outlast a failed transfer by `timeout`, so that the next one can skip them.
+    private var stagedAt: [GroupID: ContinuousClock.Instant] = [:]
     /// Random, so that an answer from before a restart matches nothing.
     private var nextToken = UInt64.random(in: 0...(.max / 2))
 
@@ -117,6 +123,9 @@ final class PageExchange: @unchecked Sendable {
         do throws(PageReceiver.Failure) {
             let wants = try transfer.receiver.accept((piece ?? ByteBuffer()).readableBytesView, find: snapshots.page)
             guard transfer.receiver.isComplete else {
+                if let leaves = transfer.receiver.takeLeaves(atLeast: Self.stagedBytes), !stage(leaves, of: group) {
+                    return answer(ok: false, done: false)
+                }
                 (transfer.progressedAt, transfer.heldAnswer) = (.now, wants)
                 arriving[group] = transfer
                 return sendHeldAnswer(of: group)
@@ -127,6 +136,15 @@ final class PageExchange: @unchecked Sendable {
             logger.error("a received snapshot cannot be read", metadata: ["group": "\(group)", "error": "\(error)"])
             answer(ok: false, done: false)
         }
+    }
+
+    private func stage(_ leaves: [AddressedPage], of group: GroupID) -> Bool {
+        do throws(StorageError) { try snapshots.stage(leaves, of: group) } catch {
+            logger.warning("a snapshot cannot be installed", metadata: ["group": "\(group)", "error": "\(error)"])
+            return false
+        }
+        stagedAt[group] = .now
+        return true
     }
 
     private func answer(_ token: UInt64, to node: NodeID, ok: Bool, done: Bool, _ wants: [UInt8] = []) {
@@ -165,6 +183,10 @@ final class PageExchange: @unchecked Sendable {
         let limit = ContinuousClock.now - Self.timeout
         failOutgoing { $0.progressedAt < limit }
         arriving = arriving.filter { $0.value.progressedAt >= limit }
+        for (group, time) in stagedAt where time < limit && arriving[group] == nil {
+            stagedAt[group] = nil
+            snapshots.unstage(group)
+        }
         sendHeldAnswers()
     }
 }

@@ -36,7 +36,8 @@ final class PeerReceiver: PeerNetworkDelegate, GossipSocketDelegate {
                 let message: DataMessage = try reader.value()
                 try reader.finish()
                 switch message {
-                case .snapshot, .snapshotReceived, .pages, .pagesReceived: snapshots.received(message, from: from, attachment: attachment)
+                case .snapshot, .snapshotReceived, .pages, .pagesReceived, .leavesWanted, .leaves:
+                    snapshots.received(message, from: from, attachment: attachment)
                 case .readRanges(let token, let extents): data.ranges.serve(extents, token: token, to: from)
                 case .ranges(let token, let ok): data.ranges.received(ok ? attachment : nil, token: token, from: from)
                 default: data.exchange.received(message, from: from, attachment: attachment)

@@ -17,6 +17,7 @@ final class SnapshotExchange: Sendable {
 
     let snapshots: ReplicaSnapshots
     private let pages: PageExchange
+    private let repair: LeafRepair
     private let log: WriteAheadLog
     private let network: PeerNetwork
     private let worker: BoundedExecutor
@@ -49,6 +50,7 @@ final class SnapshotExchange: Sendable {
         hasSpareMemory: @escaping @Sendable () -> Bool = { true }, post: @escaping @Sendable (Event) -> Void
     ) {
         pages = PageExchange(snapshots: snapshots, network: network, logger: logger, hasSpareMemory: hasSpareMemory, post: post)
+        repair = LeafRepair(snapshots: snapshots, network: network, logger: logger)
         self.snapshots = snapshots
         self.log = log
         self.network = network
@@ -106,6 +108,8 @@ final class SnapshotExchange: Sendable {
         worker.run { [self] in
             pages.expire()
             try? snapshots.collect()
+            repair.request()
+            post(.coldLeaves(snapshots.hasColdLeaves))
         }
     }
 
@@ -204,6 +208,8 @@ final class SnapshotExchange: Sendable {
                 let answer = DataMessage.snapshotReceived(token: token, ok: outcome != nil, done: outcome == true)
                 _ = network.send(to: node, lane: .control, header: answer.frameHeader, attachment: nil)
             }
+        case .leavesWanted(let addresses): worker.run { [self] in repair.answer(addresses, to: node) }
+        case .leaves: worker.run { [self] in repair.received(attachment) }
         case .pagesReceived(let token, let ok, let done): worker.run { [self] in pages.answered(token, ok: ok, done: done, attachment) }
         case .pages(let token, let group, let metadata, let offset):
             worker.run { [self] in
@@ -224,6 +230,7 @@ final class SnapshotExchange: Sendable {
         do throws(StorageError) {
             guard try snapshots.save(group, metadata, machine, record: { () throws(StorageError) in try record(group, metadata) }) != nil
             else { return false }
+            snapshots.unstage(group)
             post(.snapshotReceived(group, metadata, machine))
             return true
         } catch {

@@ -3,9 +3,13 @@ package import Primitives
 /// The folder of a node's page segments, `NUMBER.pages`. A segment gets its name once its content is durable, and never changes. Calls
 /// block.
 package struct PageFiles: Sendable {
-    /// An open segment.
+    /// An open segment. It stays readable after its removal.
     package struct Reader: Sendable {
-        fileprivate let file: File
+        private let file: File
+
+        package init(_ path: String, _ handle: any OpenFile) { file = File(path, handle) }
+
+        package var path: String { file.path }
 
         package func read(at offset: UInt64, count: Int) throws(StorageError) -> [UInt8] { try file.read(at: offset, count: count) }
     }
@@ -41,7 +45,7 @@ package struct PageFiles: Sendable {
     }
 
     package func index(of number: UInt64) throws(StorageError) -> PageSegment { try PageSegment(try system.file(path(number), .read)) }
-    package func open(_ number: UInt64) throws(StorageError) -> Reader { Reader(file: try system.file(path(number), .read)) }
+    package func open(_ number: UInt64) throws(StorageError) -> Reader { Reader(path(number), try system.open(path(number), .read)) }
 
     /// Reads a whole segment. Throws if it is missing, corrupt or unreadable.
     package func verify(_ number: UInt64) throws(StorageError) {

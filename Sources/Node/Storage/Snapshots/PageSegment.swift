@@ -14,6 +14,9 @@ package struct PageSegment: Sendable {
     static let version: UInt32 = 1
     private static let (headerSize, slotSize, trailerSize) = (24, 36, 8)
 
+    /// Where the first page begins. The others follow without gaps.
+    package static var firstOffset: UInt64 { UInt64(headerSize) }
+
     /// The group whose snapshot first had these pages.
     package let group: GroupID
     package let slots: [Slot]
