@@ -60,7 +60,7 @@ def check_files(world, node, filesystem, files, **query):
         sizes = {entry["path"]: entry["size"] for entry in entries if entry["type"] == "file"}
         wrong = sizes.items() ^ {(path, len(data)) for path, data in files.items()}
         assert not wrong, f"{len(wrong)} entries differ on {node.name}, such as {sorted(wrong)[:3]}"
-        for path in [max(files, key=sizes.get), *random.Random(len(files)).sample(list(files), 30)]:
+        for path in [max(files, key=sizes.get), *random.Random(len(files)).sample(list(files), min(30, len(files)))]:
             assert api("GET", f"{url}/files{path}", **query).content == files[path], path
     return entries
 

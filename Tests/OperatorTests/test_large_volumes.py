@@ -2,7 +2,9 @@
 
 import contextlib
 import json
+import os
 import re
+from pathlib import Path
 
 import httpx
 import pytest
@@ -114,7 +116,7 @@ def test_a_clone_shares_pages_and_outlives_its_source(volume):
 
 
 @pytest.mark.parametrize("volume", [FEW], indirect=True)
-def test_a_corrupt_page_stops_the_node_and_is_repaired_from_a_peer(volume, tmp_path):
+def test_a_check_finds_a_corrupt_page_and_repairs_it_from_a_peer(volume, tmp_path):
     world = volume.world
     victim = world.nodes[1]
     copy = clone(volume)
@@ -137,10 +139,6 @@ def test_a_corrupt_page_stops_the_node_and_is_repaired_from_a_peer(volume, tmp_p
     checked = atoll("check", "namespace", victim.directory / "data", check=False)
     assert checked.returncode == 1
     assert location.search(checked.stdout + checked.stderr), checked.stdout + checked.stderr
-    victim.start()
-    assert victim.process.wait(timeout=120) == 1, victim.log
-    assert location.search(victim.log), victim.log
-    assert "check namespace" in victim.log
 
     repaired = world.cli("check", "namespace", victim.directory / "data", "--repair", "--yes").stdout
     assert "volume 'source' was restored from" in repaired
@@ -181,7 +179,7 @@ def test_a_volume_need_not_fit_into_memory(cold_volume):
     check_files(world, first, volume.id, volume.files)
     second.start()
     wait_for_repair(volume, second)
-    assert not (second.directory / "data/snapshots/pages/damaged").exists()
+    wait_for(lambda: not (second.directory / "data/snapshots/pages/damaged").exists())
 
 
 def wait_for_repair(volume, node):
@@ -201,10 +199,38 @@ def test_the_scrub_repairs_cold_leaves_from_a_peer(cold_volume):
     wait_for_repair(cold_volume, victim)
 
 
-@pytest.mark.long
-def test_a_start_repairs_the_leaves_of_a_large_volume_from_a_peer(volume):
+@pytest.mark.quick_cases(1)
+@pytest.mark.parametrize("damage", [Path.unlink, corrupt_leaves, lambda segment: os.truncate(segment, 5_000)], ids=["lost", "bits", "cut"])
+def test_a_start_repairs_pages_from_a_peer(volume, damage):
     victim = volume.world.nodes[1]
     victim.kill()
-    corrupt_leaves(largest_segment(victim))
+    damage(largest_segment(victim))
     victim.start()
     wait_for_repair(volume, victim)
+    volume.world.nodes[0].kill()
+    victim.kill()
+    checked = atoll("check", "namespace", victim.directory / "data", check=False)
+    assert checked.returncode == 0, checked.stdout + checked.stderr
+
+
+def test_damage_without_another_replica_spares_the_other_file_systems(tmp_path):
+    with Regions(tmp_path, "a") as world:
+        [node] = world.nodes
+        small, large = LargeTree(world, "nfs", "small"), LargeTree(world, "nfs", "large")
+        large.write_first_half(FEW)
+        large.write_second_half()
+        wait_for_pages(world, node, large.id)
+        node.kill()
+        corrupt_leaves(largest_segment(node))
+        node.start()
+        wait_for(lambda: "cannot load the replica of" in node.log)
+        small.put("/file", "content")
+        check_files(world, node, small.id, small.files)
+        assert world.metric(node, "pages_damaged") > 0
+
+        world.cli("nfs", "delete", large.name, "--permanent", "--yes")
+        wait_until_loaded(node)
+        wait_for(lambda: not segments(node) and world.metric(node, "pages_damaged") == 0)
+        world.restart(node)
+        wait_until_loaded(node)
+        check_files(world, node, small.id, small.files)

@@ -135,11 +135,11 @@ import Testing
         _ = try peer.save(source, SnapshotMetadata(index: 1, term: 1, configuration: .empty), machine(Self.large)) { true }
         disk.rot("/snapshots/pages/2.pages", at: 100)
         if isFoundByScrub { while let step = try store.scrub() { #expect(step.repaired == nil) } } else { store.warmCache() }
-        let address = try #require(store.damagedLeaves.first).address
+        let address = try #require(store.damagedPages.first).address
         let copy = try #require(peer.bytes(ofPageAt: address))
-        #expect(store.bytes(ofPageAt: address) == nil && store.usage.damagedLeaves == 1)
+        #expect(store.bytes(ofPageAt: address) == nil && store.usage.damagedPages == 1)
         #expect(try store.repair(with: [copy.dropLast(4)]) == 0 && store.repair(with: [copy[...], copy[...]]) == 1)
-        #expect(store.damagedLeaves.isEmpty && Self.hasSameRecords(state, as: Self.large))
+        #expect(store.damagedPages.isEmpty && Self.hasSameRecords(state, as: Self.large))
         _ = try ReplicaStorage.restore([recovered(source, at: 1)], try ReplicaSnapshots("/snapshots", system: disk))
     }
 

@@ -171,9 +171,9 @@ struct PageRun {
             guard let path = flipBit(&chance) else { return }
             record.line("a bit flips in \(path)", 4)
             while let step = try snapshots.scrub() { if step.repaired != nil { record.refusals += 1 } }
-            let wanted = snapshots.damagedLeaves.compactMap { copies[$0.address]?[...] }
+            let wanted = snapshots.damagedPages.compactMap { copies[$0.address]?[...] }
             record.refusals += UInt64(try snapshots.repair(with: wanted))
-            if let left = snapshots.damagedLeaves.first { record.violate("a leaf stays damaged: \(left.cause)") }
+            if let left = snapshots.damagedPages.first { record.violate("a leaf stays damaged: \(left.cause)") }
         } catch { record.violate("a scrub fails: \(error)") }
     }
 
@@ -207,7 +207,8 @@ struct PageRun {
         }
     }
 
-    /// `mayBeDamaged` names a file whose corruption the load must either report or not need.
+    /// `mayBeDamaged` names a file whose corruption the load must either report or not need. With a peer's copies, it
+    /// must then succeed.
     private mutating func load(_ id: GroupID, mayBeDamaged path: String? = nil, _ record: inout RunRecorder) {
         guard let snapshots = process?.snapshots, let group = unloaded.first(where: { $0.group == id }) else { return }
         unloaded.removeAll { $0.group == id }
@@ -217,6 +218,11 @@ struct PageRun {
             check(Int(id.rawValue) - 1, index: group.compactedIndex, found: machine.map(Self.bytes) ?? [], &record)
         } catch let damage as ReplicaDamage where damage.path == path {
             record.refusals += 1
+            guard cacheBytes < .max else { return }
+            let wanted = snapshots.damagedPages.compactMap { copies[$0.address]?[...] }
+            guard let count = try? snapshots.repair(with: wanted), count > 0 else { return record.violate("no copy repairs \(damage)") }
+            unloaded.append(group)
+            load(id, mayBeDamaged: path, &record)
         } catch {
             if !mayFail, !disk.isDown { record.violate("\(id) cannot be loaded: \(error)") }
             stop(losesPower: false, &record)

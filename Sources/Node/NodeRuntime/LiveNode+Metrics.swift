@@ -38,7 +38,7 @@ extension LiveNode {
         out.append(gauge("page_live_bytes", "Bytes of the metadata pages that a snapshot refers to.", pages.liveBytes))
         out.append(gauge("page_cache_bytes", "Bytes of the stored leaves that are in memory.", pages.cachedBytes))
         out.append(counter("page_reads_total", "Leaves read from the disk.", snapshots.snapshots.leafReads))
-        out.append(gauge("pages_damaged", "Corrupt or unreadable leaves that no other node has supplied yet.", pages.damagedLeaves))
+        out.append(gauge("pages_damaged", "Missing or corrupt pages that no other node has supplied yet.", pages.damagedPages))
         if let value = sample.value { out += storage(value) + value.bucket }
         out += process() + tcp()
         out += await loop.read { $0.health }.metrics

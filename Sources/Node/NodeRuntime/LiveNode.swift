@@ -1,3 +1,4 @@
+import Catalog
 import Consensus
 import FileAPI
 package import Logging
@@ -38,6 +39,7 @@ package final class LiveNode: Sendable {
     let log: WriteAheadLog
     let snapshots: SnapshotExchange
     let memory: MemoryMeter
+    private let loader: ReplicaLoader
     let directory: DataDirectory
     let waiters = RequestWaiters()
     let latencies = OperationLatencies()
@@ -97,6 +99,7 @@ package final class LiveNode: Sendable {
         log = parts.log
         snapshots = parts.snapshots
         memory = parts.memory
+        loader = parts.loader
         directory = parts.directory
         loop = parts.loop
         data = parts.data
@@ -157,7 +160,15 @@ package final class LiveNode: Sendable {
             onHalt: { [weak self] in self?.halted($0) })
         life.withLock { $0.isDiskFull = { interpreter.isDiskFull } }
         loop.start(names: names) { interpreter.interpret($0) }
-        parts.loader.start(logger: logger, post: { [loop] in loop.post($0) }, onFault: { [weak self] in self?.failed($0) })
+        loader.start(
+            ReplicaLoader.Host(
+                logger: logger, post: { [loop] in loop.post($0) }, requestRepair: { [snapshots] in snapshots.requestRepair() },
+                isDestroyed: { [loop] group in
+                    await loop.read { state in
+                        state.knowsCatalog
+                            && state.catalog.filesystem(of: group).map { !$0.isStored } ?? (group.rawValue < state.catalog.nextGroup)
+                    }
+                }, onFault: { [weak self] in self?.failed($0) }))
         // An operator who sets a limit on files has taken over the budget.
         if config.limits.files == nil {
             memory.start { [loop, store = snapshots.snapshots, total = MemoryLimit.bytes()] spare in
@@ -252,6 +263,7 @@ package final class LiveNode: Sendable {
         await audit?.close()
         maintenance.stop()
         memory.stop()
+        loader.stop()
         watchdog.stop()
         log.close()
         do throws(StorageError) { try data.store.close() } catch {

@@ -2,33 +2,49 @@ import Namespace
 import Primitives
 import Storage
 
-/// Loads the inner pages of a stored tree. Its leaves stay on the disk until they are read.
+/// Loads the inner pages of a group's stored trees. Their leaves stay on the disk until they are read.
+///
+/// It goes on after a missing or corrupt page, so that the store learns of all that another node must supply.
 struct PageLoader {
-    let store: PageStore
+    private let store: PageStore
+    private let group: GroupID
+    /// The first damage that was found.
+    private(set) var failure: StorageError?
 
-    func tree(_ root: PageReference) throws(StorageError) -> AddressedPage {
+    init(_ store: PageStore, group: GroupID) { (self.store, self.group) = (store, group) }
+
+    /// Nil after a failure.
+    mutating func tree(_ root: PageReference) -> AddressedPage? {
         // A leaf has 32 records on average, and there is an inner page for 31 leaves.
         store.reserve(pages: root.records / 31)
-        return try pages([root])[0]
+        return pages([root], store.locate([root]))?.first
+    }
+
+    private mutating func fail(_ reference: PageReference, _ error: StorageError) {
+        store.noteDamage(error, to: reference.address, of: group)
+        failure = failure ?? error
     }
 
     /// Siblings that were stored together are read with one call.
-    private func pages(_ references: [PageReference]) throws(StorageError) -> [AddressedPage] {
-        let sources = try store.locate(references)
+    private mutating func pages(_ references: [PageReference], _ sources: [PageStore.Found]) -> [AddressedPage]? {
         var (pages, run) = ([AddressedPage](), ArraySlice<UInt8>())
         pages.reserveCapacity(references.count)
         for (index, source) in sources.enumerated() {
             switch source {
             case .memory(let page): pages.append(page)
+            case .missing(let error): fail(references[index], error)
             case .disk(let location, let file):
-                if run.isEmpty {
-                    run = try file.read(at: location.offset, count: Self.runLength(from: location, sources[(index + 1)...]))[...]
-                }
-                pages.append(try page(references[index], from: run.prefix(Int(location.length)), at: location, in: file))
-                run = run.dropFirst(Int(location.length))
+                do throws(StorageError) {
+                    if run.isEmpty {
+                        run = try file.read(at: location.offset, count: Self.runLength(from: location, sources[(index + 1)...]))[...]
+                    }
+                    let bytes = run.prefix(Int(location.length))
+                    run = run.dropFirst(bytes.count)
+                    if let page = try page(references[index], from: bytes, at: location, in: file) { pages.append(page) }
+                } catch { fail(references[index], error) }
             }
         }
-        return pages
+        return pages.count == references.count ? pages : nil
     }
 
     private static func runLength(from first: PageStore.Location, _ others: ArraySlice<PageStore.Found>) -> Int {
@@ -40,13 +56,15 @@ struct PageLoader {
         return Int(length)
     }
 
-    private func page(_ reference: PageReference, from bytes: ArraySlice<UInt8>, at location: PageStore.Location, in file: PageFiles.Reader)
-        throws(StorageError) -> AddressedPage
-    {
+    /// Throws if this page is corrupt, and returns nil if one below it has failed.
+    private mutating func page(
+        _ reference: PageReference, from bytes: ArraySlice<UInt8>, at location: PageStore.Location, in file: PageFiles.Reader
+    ) throws(StorageError) -> AddressedPage? {
         func corrupt(_ error: PageError) -> StorageError { .corrupt(path: file.path, offset: location.offset, what: error.description) }
         let decoded: DecodedPage
         do { decoded = try DecodedPage(bytes, as: reference) } catch { throw corrupt(error) }
-        let children = decoded.height > 1 ? try pages(decoded.children) : try store.addLeaves(decoded.children, salt: decoded.salt)
+        let sources = decoded.height > 1 ? store.locate(decoded.children) : store.addLeaves(decoded.children, salt: decoded.salt)
+        guard let children = pages(decoded.children, sources) else { return nil }
         let whole: AddressedPage
         do { whole = try decoded.assembled(with: children) } catch { throw corrupt(error) }
         return store.add(whole, at: location)

@@ -6,7 +6,7 @@ import Synchronization
 /// The stored pages of all file systems on a node. Equal pages are stored once, and share their memory after a load.
 ///
 /// Inner pages are always in memory, and leaves while the `LeafCache` keeps them. Compaction and repair write a page from memory, or
-/// else verify it, so they never copy corruption. A leaf that has neither copy is *damaged* until `repair` gets it from another node.
+/// else verify it, so they never copy corruption. A page that has neither copy is *damaged* until `repair` gets it from another node.
 ///
 /// Loads and reads may run on any thread. All other calls that change something must not overlap, and `collect` must not be called before
 /// the last load has succeeded: until then, a page without references may belong to a snapshot that is still on the disk.
@@ -20,6 +20,7 @@ final class PageStore: Sendable {
     enum Found {
         case memory(AddressedPage)
         case disk(Location, PageFiles.Reader)
+        case missing(StorageError)
     }
 
     private struct State {
@@ -28,14 +29,16 @@ final class PageStore: Sendable {
         var stored: [Digest: Location] = [:]
         /// The segments whose index was corrupt at the start, and why.
         var corrupt: [(number: UInt64, error: StorageError)] = []
-        var damaged: [Digest: StorageError] = [:]
+        var damaged: [Digest: (cause: StorageError, group: GroupID)] = [:]
+        /// How often damage has been noted, and repaired.
+        var counts = PageRepairs()
         var nextNumber: UInt64 = 1
         var lastScrubbed: UInt64 = 0
     }
 
     /// Every segment is open, so a group's segments of less than an eighth of the full size are merged once there are this many.
     private static let smallSegmentLimit = 8
-    /// More damaged leaves are found again once these have been repaired.
+    /// More damaged pages are found again once these have been repaired.
     private static let damagedLimit = 65_536
 
     let cache: LeafCache
@@ -84,7 +87,7 @@ final class PageStore: Sendable {
             return PageUsage(
                 pages: state.table.count, segments: segments.count, bytes: segments.reduce(0) { $0 + $1.bytes },
                 liveBytes: segments.reduce(0) { $0 + $1.liveBytes }, leafBytes: cached.leafBytes, cachedBytes: cached.cachedBytes,
-                damagedLeaves: state.damaged.count)
+                damagedPages: state.damaged.count)
         }
     }
 
@@ -101,17 +104,16 @@ final class PageStore: Sendable {
 
     // MARK: Loading
 
-    private func locate(_ reference: PageReference, _ state: inout State) throws(StorageError) -> Found {
+    private func locate(_ reference: PageReference, _ state: inout State) -> Found {
         if let known = state.table[reference.address] { return .memory(known) }
         if let location = state.stored[reference.address], let file = state.table.segments[location.segment]?.file {
             return .disk(location, file)
         }
-        throw state.corrupt.first?.error ?? .corrupt(path: files.directory, offset: 0, what: "page \(reference.address) is in no segment")
+        return .missing(
+            state.corrupt.first?.error ?? .corrupt(path: files.directory, offset: 0, what: "page \(reference.address) is in no segment"))
     }
 
-    func locate(_ references: [PageReference]) throws(StorageError) -> [Found] {
-        try state.withLock { state throws(StorageError) in try references.map { one throws(StorageError) in try locate(one, &state) } }
-    }
+    func locate(_ references: [PageReference]) -> [Found] { state.withLock { state in references.map { locate($0, &state) } } }
 
     /// Returns the table's page, which is an equal one if that was added first.
     func add(_ page: AddressedPage, at location: Location) -> AddressedPage {
@@ -125,41 +127,42 @@ final class PageStore: Sendable {
     func reserve(pages count: Int) { state.withLock { $0.table.reserve(min(count, $0.stored.count)) } }
 
     /// Adds leaves without reading them.
-    func addLeaves(_ references: [PageReference], salt: UInt64) throws(StorageError) -> [AddressedPage] {
-        try state.withLock { state throws(StorageError) in
-            try references.map { reference throws(StorageError) -> AddressedPage in
-                switch try locate(reference, &state) {
-                case .memory(let known): return known
-                case .disk(let location, _): return place(AddressedPage(absentLeaf: reference, salt: salt), at: location, &state)
-                }
+    func addLeaves(_ references: [PageReference], salt: UInt64) -> [Found] {
+        state.withLock { state in
+            references.map { reference in
+                let found = locate(reference, &state)
+                guard case .disk(let location, _) = found else { return found }
+                return .memory(place(AddressedPage(absentLeaf: reference, salt: salt), at: location, &state))
             }
         }
     }
 
-    /// Reads the leaves of these trees that are not in memory. Throws if one is damaged.
+    /// Call when a load has failed for good, because nothing refers to some of the pages that it has added.
+    func abandonLoad() { state.withLock { $0.table.abandonUnreferenced() } }
+
+    /// Reads the leaves of these trees that are not in memory. Throws the first damage, once it has noted all.
     func verifyLeaves(under roots: [Digest]) throws(StorageError) {
-        try forEachLeaf(under: roots) { leaf throws(StorageError) in try cache.load(leaf) }
+        if let damage = load(under: roots, where: { _ in true }) { throw damage }
     }
 
     /// Reads as many of their leaves as the cache has room for.
-    func warm(_ roots: [Digest]) { load(under: roots) { cache.hasRoom(for: $0) } }
+    func warm(_ roots: [Digest]) { _ = load(under: roots) { cache.hasRoom(for: $0) } }
 
-    func findDamage(under roots: [Digest]) { load(under: roots) { _ in true } }
-
-    private func load(under roots: [Digest], where isWanted: (TreePage) -> Bool) {
-        try? forEachLeaf(under: roots) { leaf in
-            guard !leaf.isResident, isWanted(leaf) else { return }
-            do throws(StorageError) { try cache.load(leaf) } catch { noteDamage(error, to: leaf.reference.address) }
-        }
-    }
-
-    private func forEachLeaf(under roots: [Digest], _ body: (TreePage) throws(StorageError) -> Void) throws(StorageError) {
+    private func load(under roots: [Digest], where isWanted: (TreePage) -> Bool) -> StorageError? {
         var seen: Set<Digest> = []
-        func visit(_ page: TreePage) throws(StorageError) {
-            guard page.height > 0 else { return try body(page) }
-            if seen.insert(page.reference.address).inserted { for child in page.children { try visit(child) } }
+        var damage: StorageError?
+        func visit(_ page: TreePage) {
+            if page.height > 0 {
+                if seen.insert(page.reference.address).inserted { for child in page.children { visit(child) } }
+            } else if !page.isResident, isWanted(page) {
+                do throws(StorageError) { try cache.load(page) } catch {
+                    noteDamage(error, to: page.reference.address)
+                    damage = damage ?? error
+                }
+            }
         }
-        for root in roots { if let found = page(at: root) { try visit(found.page) } }
+        for root in roots { if let found = page(at: root) { visit(found.page) } }
+        return damage
     }
 
     // MARK: Saving
@@ -194,25 +197,34 @@ final class PageStore: Sendable {
     /// Writes a segment, which then holds the live copy of each of its pages.
     private func write(_ batch: PageBatch, of group: GroupID) throws(StorageError) {
         let pages = batch.pages
-        guard !pages.isEmpty else { return }
+        let locations = try writeSegment(batch.content, pages: pages.map { ($0.page.address, $0.length) }, of: group)
+        state.withLock { state in
+            for ((page, _), location) in zip(pages, locations) {
+                _ = place(page, at: location, &state)
+                if !state.damaged.isEmpty { state.damaged[page.address] = nil }
+            }
+        }
+    }
+
+    private func writeSegment(_ content: [UInt8], pages: [(address: Digest, length: UInt32)], of group: GroupID) throws(StorageError)
+        -> [Location]
+    {
+        guard !pages.isEmpty else { return [] }
         let number = state.withLock { state in
             state.nextNumber += 1
             return state.nextNumber - 1
         }
-        try files.write(number, batch.content, pages: pages.map { ($0.page.address, $0.length) }, of: group)
+        try files.write(number, content, pages: pages, of: group)
         let file: PageFiles.Reader
         do throws(StorageError) { file = try Self.open(number, files, options) } catch {
             try? files.remove(number)
             throw error
         }
-        state.withLock { state in
-            state.table.addSegment(number, PageTable.Segment(group: group, file: file, bytes: batch.bytes))
-            var offset = PageSegment.firstOffset
-            for (page, length) in pages {
-                _ = place(page, at: Location(segment: number, offset: offset, length: length), &state)
-                if !state.damaged.isEmpty { state.damaged[page.address] = nil }
-                offset += UInt64(length)
-            }
+        state.withLock { $0.table.addSegment(number, PageTable.Segment(group: group, file: file, bytes: content.count)) }
+        var offset = PageSegment.firstOffset
+        return pages.map { page in
+            defer { offset += UInt64(page.length) }
+            return Location(segment: number, offset: offset, length: page.length)
         }
     }
 
@@ -294,23 +306,39 @@ final class PageStore: Sendable {
         }
     }
 
-    private func noteDamage(_ error: StorageError, to address: Digest) {
-        state.withLock { if $0.damaged.count < Self.damagedLimit { $0.damaged[address] = error } }
+    /// `group` is needed for a page that has not been loaded.
+    func noteDamage(_ error: StorageError, to address: Digest, of group: GroupID? = nil) {
+        state.withLock { state in
+            state.counts.found += 1
+            guard state.damaged.count < Self.damagedLimit, let group = state.table.group(of: address) ?? group else { return }
+            state.damaged[address] = (error, group)
+        }
     }
 
-    var damaged: [(address: Digest, cause: StorageError)] { state.withLock { $0.damaged }.sorted { $0.key < $1.key }.map { ($0, $1) } }
+    var repairs: PageRepairs { state.withLock { $0.counts } }
 
-    /// Stores those of the pages that replace a damaged leaf, and returns their number.
-    func repair(with pages: [ArraySlice<UInt8>]) throws(StorageError) -> Int {
-        var batches: [GroupID: PageBatch] = [:]
-        for bytes in pages {
+    var damaged: [(address: Digest, cause: StorageError)] {
+        state.withLock { $0.damaged }.sorted { $0.key < $1.key }.map { ($0, $1.cause) }
+    }
+
+    /// Stores those of the copies that replace a damaged page, and returns their number. A load that has failed can then get further.
+    func repair(with copies: [ArraySlice<UInt8>]) throws(StorageError) -> Int {
+        var wanted: [GroupID: [Digest: ArraySlice<UInt8>]] = [:]
+        for bytes in copies {
             let address = SHA256.hash(bytes)
-            guard state.withLock({ $0.damaged[address] != nil }), let page = page(at: address),
-                let group = state.withLock({ $0.table.group(of: address) }), batches[group]?.addresses.contains(address) != true
-            else { continue }
-            try batches[group, default: PageBatch()].append(page) { $0.write(fixed: bytes) }
+            if let group = state.withLock({ $0.damaged[address]?.group }) { wanted[group, default: [:]][address] = bytes }
         }
-        for (group, batch) in batches.sorted(by: { $0.key < $1.key }) { try write(batch, of: group) }
-        return batches.values.reduce(0) { $0 + $1.addresses.count }
+        for (group, found) in wanted.sorted(by: { $0.key < $1.key }) {
+            let pages = found.sorted { $0.key < $1.key }
+            let locations = try writeSegment(pages.flatMap(\.value), pages: pages.map { ($0.key, UInt32($0.value.count)) }, of: group)
+            state.withLock { state in
+                for ((address, _), location) in zip(pages, locations) {
+                    if let page = state.table[address] { _ = place(page, at: location, &state) } else { state.stored[address] = location }
+                    state.damaged[address] = nil
+                }
+                state.counts.repaired += pages.count
+            }
+        }
+        return wanted.values.reduce(0) { $0 + $1.count }
     }
 }

@@ -75,6 +75,8 @@ struct PageTable {
     /// Call after a save has failed, because nothing refers to the highest pages that it has added.
     mutating func abandon(_ addresses: [Digest]) { candidates += addresses }
 
+    mutating func abandonUnreferenced() { candidates += entries.filter { $0.value.references == 0 }.keys.sorted() }
+
     /// Drops the pages without references. It costs what has become unused.
     mutating func freeUnused(_ didFree: (AddressedPage) -> Void) {
         while let address = candidates.popLast() {

@@ -14,8 +14,14 @@ package struct PageUsage: Hashable, Sendable {
     /// The bytes of the live leaves, and of those that are in memory.
     package let leafBytes: Int
     package let cachedBytes: Int
-    /// The leaves that are known to be corrupt or unreadable, and are not in memory.
-    package let damagedLeaves: Int
+    /// The pages that are known to be missing, corrupt or unreadable, and are not in memory.
+    package let damagedPages: Int
+}
+
+/// How often a damaged page has been found, and replaced by another node's copy.
+package struct PageRepairs: Sendable {
+    package var found = 0
+    package var repaired = 0
 }
 
 /// The result of verifying one page segment.
@@ -110,17 +116,20 @@ package final class ReplicaSnapshots: Sendable {
 
     func endLoading(_ group: GroupID) { _ = state.withLock { $0.unloaded?.remove(group) } }
 
+    /// Gives up on a group that cannot be loaded, and is about to be deleted.
+    package func abandonLoading(_ group: GroupID) {
+        pages.abandonLoad()
+        endLoading(group)
+    }
+
     /// Decodes a file while reading it, so that it is never in memory as a whole. Throws if it or one of its pages is unreadable or
     /// corrupt; returns a failure if all is intact and cannot be decoded. With `readsLeaves` false, it neither reads nor verifies leaves.
     package func load(_ info: SnapshotInfo, readsLeaves: Bool = true) throws(StorageError) -> Result<GroupMachine, MachineSnapshotError> {
         let reader = SnapshotReader(info, in: files)
-        let loader = PageLoader(store: pages)
-        var roots: [Digest] = []
-        var failure: StorageError?
+        var (loader, roots) = (PageLoader(pages, group: info.group), [Digest]())
         func root(_ reference: PageReference) -> AddressedPage? {
             roots.append(reference.address)
-            do throws(StorageError) { return try loader.tree(reference) } catch { failure = error }
-            return nil
+            return loader.tree(reference)
         }
         let decoded = Result { () throws(MachineSnapshotError) in
             try GroupMachine(
@@ -128,7 +137,7 @@ package final class ReplicaSnapshots: Sendable {
         }
         // A corrupt manifest names pages that do not exist, so its own error comes first.
         try reader.finish()
-        if let failure { throw failure }
+        if let failure = loader.failure { throw failure }
         if readsLeaves { try pages.verifyLeaves(under: roots) }
         if case .success = decoded, !roots.isEmpty {
             pages.retain(roots)
@@ -262,11 +271,9 @@ package final class ReplicaSnapshots: Sendable {
     /// Lets the scrub continue at this share of the segments, from 0 to 1.
     package func moveScrub(to share: Double) { pages.moveScrub(to: share) }
 
-    /// Reads all leaves of a group, and adds those that fail to `damagedLeaves`. Any thread may call it.
-    package func findDamage(in group: GroupID) { pages.findDamage(under: state.withLock { $0.holds[group] ?? [] }.flatMap(\.roots)) }
-
-    /// The leaves that only another node can repair.
-    package var damagedLeaves: [(address: Digest, cause: StorageError)] { pages.damaged }
+    /// The pages that only another node can repair.
+    package var damagedPages: [(address: Digest, cause: StorageError)] { pages.damaged }
+    package var repairs: PageRepairs { pages.repairs }
 
     /// The verified bytes of a page; nil if this node has no intact copy.
     package func bytes(ofPageAt address: Digest) -> [UInt8]? {
@@ -275,6 +282,6 @@ package final class ReplicaSnapshots: Sendable {
         return writer.bytes
     }
 
-    /// Stores those of the pages that replace a damaged leaf, and returns their number.
+    /// Stores those of the copies that replace a damaged page, and returns their number.
     package func repair(with copies: [ArraySlice<UInt8>]) throws(StorageError) -> Int { try pages.repair(with: copies) }
 }

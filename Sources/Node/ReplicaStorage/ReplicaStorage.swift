@@ -49,11 +49,10 @@ package enum ReplicaStorage {
     }
 
     /// What the log and the snapshots hold, as Raft wants it. Call `ReplicaSnapshots.beginLoading` first. Throws `ReplicaDamage`,
-    /// `ReplicaRefusal` and the disk's errors. `readsLeaves` is that of `ReplicaSnapshots.load`. `verify` runs while the group still
-    /// counts as loading.
-    package static func restore(
-        _ recovered: [RecoveredGroup], _ snapshots: ReplicaSnapshots, readsLeaves: Bool = true, verify: (GroupID) throws -> Void = { _ in }
-    ) throws -> NodeState.Restored {
+    /// `ReplicaRefusal` and the disk's errors. `readsLeaves` is that of `ReplicaSnapshots.load`.
+    package static func restore(_ recovered: [RecoveredGroup], _ snapshots: ReplicaSnapshots, readsLeaves: Bool = true) throws
+        -> NodeState.Restored
+    {
         var out = NodeState.Restored()
         for group in recovered {
             let (metadata, machine, seeds) = try state(of: group, snapshots, readsLeaves: readsLeaves)
@@ -63,7 +62,6 @@ package enum ReplicaStorage {
             if let problem = raft.problem { throw ReplicaRefusal(group: group.group, problem: problem) }
             out.groups.append((group.group, raft, machine))
             out.seeds += seeds.map { (group.group, $0) }
-            try verify(group.group)
             snapshots.endLoading(group.group)
         }
         return out

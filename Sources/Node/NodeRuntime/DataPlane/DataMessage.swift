@@ -33,10 +33,10 @@ enum DataMessage {
     case pages(token: UInt64, GroupID, metadata: [UInt8], offset: UInt64)
     /// The attachment is the `PageReceiver`'s answer.
     case pagesReceived(token: UInt64, ok: Bool, done: Bool)
-    /// Requests copies of damaged leaves, by their addresses. Requires feature level 24.
-    case leavesWanted([Digest])
+    /// Requests copies of damaged pages, by their addresses. Requires feature level 24.
+    case copiesWanted([Digest])
     /// The attachment has those that the sender has, each as an opaque.
-    case leaves
+    case copies
 }
 
 extension DataMessage: XDRCodable {
@@ -104,11 +104,11 @@ extension DataMessage: XDRCodable {
             writer.write(token)
             writer.write(ok)
             writer.write(done)
-        case .leavesWanted(let addresses):
+        case .copiesWanted(let addresses):
             writer.write(UInt32(13))
             writer.write(UInt64(0))
             writer.write(addresses)
-        case .leaves:
+        case .copies:
             writer.write(UInt32(14))
             writer.write(UInt64(0))
         }
@@ -137,8 +137,8 @@ extension DataMessage: XDRCodable {
         case 11:
             self = .pages(token: token, try reader.value(), metadata: Array(try reader.opaque(limit: 1 << 20)), offset: try reader.uint64())
         case 12: self = .pagesReceived(token: token, ok: try reader.bool(), done: try reader.bool())
-        case 13: self = .leavesWanted(try reader.array(limit: LeafRepair.requestLimit))
-        case 14: self = .leaves
+        case 13: self = .copiesWanted(try reader.array(limit: PageRepair.requestLimit))
+        case 14: self = .copies
         default: throw .badValue(what: "data message", value: UInt64(kind))
         }
     }

@@ -257,7 +257,7 @@ final class ChunkExchange: Sendable {
             end(token, ok: ok)
         case .fetch(let token, let chunks): answerFetch(token, chunks, to: node)
         case .fetched(let token, let chunks, let frames): fetched(token, chunks, frames: frames, attachment, from: node)
-        case .snapshot, .snapshotReceived, .pages, .pagesReceived, .leavesWanted, .leaves, .readRanges, .ranges:
+        case .snapshot, .snapshotReceived, .pages, .pagesReceived, .copiesWanted, .copies, .readRanges, .ranges:
             preconditionFailure("snapshots and ranges have their own exchanges")
         }
     }

@@ -36,7 +36,7 @@ final class PeerReceiver: PeerNetworkDelegate, GossipSocketDelegate {
                 let message: DataMessage = try reader.value()
                 try reader.finish()
                 switch message {
-                case .snapshot, .snapshotReceived, .pages, .pagesReceived, .leavesWanted, .leaves:
+                case .snapshot, .snapshotReceived, .pages, .pagesReceived, .copiesWanted, .copies:
                     snapshots.received(message, from: from, attachment: attachment)
                 case .readRanges(let token, let extents): data.ranges.serve(extents, token: token, to: from)
                 case .ranges(let token, let ok): data.ranges.received(ok ? attachment : nil, token: token, from: from)

@@ -17,7 +17,7 @@ final class SnapshotExchange: Sendable {
 
     let snapshots: ReplicaSnapshots
     private let pages: PageExchange
-    private let repair: LeafRepair
+    private let repair: PageRepair
     private let log: WriteAheadLog
     private let network: PeerNetwork
     private let worker: BoundedExecutor
@@ -50,7 +50,7 @@ final class SnapshotExchange: Sendable {
         hasSpareMemory: @escaping @Sendable () -> Bool = { true }, post: @escaping @Sendable (Event) -> Void
     ) {
         pages = PageExchange(snapshots: snapshots, network: network, logger: logger, hasSpareMemory: hasSpareMemory, post: post)
-        repair = LeafRepair(snapshots: snapshots, network: network, logger: logger)
+        repair = PageRepair(snapshots: snapshots, network: network, logger: logger)
         self.snapshots = snapshots
         self.log = log
         self.network = network
@@ -102,6 +102,9 @@ final class SnapshotExchange: Sendable {
 
     /// Runs `body` on the worker. `body` may call anything of the snapshots.
     func perform(_ body: @escaping @Sendable (ReplicaSnapshots) -> Void) { worker.run { [self] in body(snapshots) } }
+
+    /// Asks the other nodes for the damaged pages now.
+    func requestRepair() { worker.run { [self] in repair.request() } }
 
     /// Call every few seconds. It also frees the pages that had to wait for a load, or for disk space.
     func maintain() {
@@ -208,8 +211,8 @@ final class SnapshotExchange: Sendable {
                 let answer = DataMessage.snapshotReceived(token: token, ok: outcome != nil, done: outcome == true)
                 _ = network.send(to: node, lane: .control, header: answer.frameHeader, attachment: nil)
             }
-        case .leavesWanted(let addresses): worker.run { [self] in repair.answer(addresses, to: node) }
-        case .leaves: worker.run { [self] in repair.received(attachment) }
+        case .copiesWanted(let addresses): worker.run { [self] in repair.answer(addresses, to: node) }
+        case .copies: worker.run { [self] in repair.received(attachment) }
         case .pagesReceived(let token, let ok, let done): worker.run { [self] in pages.answered(token, ok: ok, done: done, attachment) }
         case .pages(let token, let group, let metadata, let offset):
             worker.run { [self] in

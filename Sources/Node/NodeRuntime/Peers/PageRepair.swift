@@ -5,9 +5,9 @@ import ReplicaStorage
 import Storage
 import Transport
 
-/// Replaces damaged leaves with other nodes' copies. Equal pages have equal bytes on every node, and an address verifies them, so any
+/// Replaces damaged pages with other nodes' copies. Equal pages have equal bytes on every node, and an address verifies them, so any
 /// node may answer. Only the worker of `SnapshotExchange` uses it.
-final class LeafRepair: @unchecked Sendable {
+final class PageRepair: @unchecked Sendable {
     static let requestLimit = 1_024
     private static let answerBytes = 4 << 20
 
@@ -22,14 +22,14 @@ final class LeafRepair: @unchecked Sendable {
 
     /// Call every few seconds.
     func request() {
-        let damaged = snapshots.damagedLeaves
+        let damaged = snapshots.damagedPages
         defer { isReported = !damaged.isEmpty }
         guard let first = damaged.first else { return }
         if !isReported {
             logger.error("pages of metadata are damaged; asking the other nodes for copies", metadata: ["damage": "\(first.cause)"])
         }
-        // At random, so that leaves which no node has cannot hold back the others.
-        let header = DataMessage.leavesWanted(damaged.shuffled().prefix(Self.requestLimit).map(\.address)).frameHeader
+        // At random, so that pages which no node has cannot hold back the others.
+        let header = DataMessage.copiesWanted(damaged.shuffled().prefix(Self.requestLimit).map(\.address)).frameHeader
         for peer in network.statistics { _ = network.send(to: peer.peer, lane: .bulk, header: header) }
     }
 
@@ -39,7 +39,7 @@ final class LeafRepair: @unchecked Sendable {
             if let bytes = snapshots.bytes(ofPageAt: address) { writer.write(opaque: bytes) }
         }
         guard !writer.bytes.isEmpty else { return }
-        _ = network.send(to: node, lane: .bulk, header: DataMessage.leaves.frameHeader, attachment: ByteBuffer(bytes: writer.bytes))
+        _ = network.send(to: node, lane: .bulk, header: DataMessage.copies.frameHeader, attachment: ByteBuffer(bytes: writer.bytes))
     }
 
     func received(_ attachment: ByteBuffer?) {
