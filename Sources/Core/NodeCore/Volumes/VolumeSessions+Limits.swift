@@ -118,7 +118,7 @@ extension VolumeSessions {
         return (latest.allocated - min(latest.allocated, own.allocated), latest.inodes - min(latest.inodes, own.inodes))
     }
 
-    /// Inline content saves a commit a round trip, but every replica keeps it in memory. So a large volume inlines only what is smaller
+    /// Inline content saves a commit a round trip, but it enlarges each replica. So a large volume inlines only what is smaller
     /// than a reference to a chunk. The files of batches in flight count toward the volume's size.
     func inlineLimit(ofVolumeWith inodes: UInt64, _ node: NodeServices) -> UInt32 {
         inodes < 4_096 ? node.settings.inlineLimit : min(node.settings.inlineLimit, 32)

@@ -9,7 +9,7 @@ struct SizeLimits: Sendable {
     /// Nil for the node's default.
     var snapshotBytes: Int?
     var largeChangeRecords: Int?
-    /// With each snapshot, a node is told at random whether its leaves are cold.
+    /// Each snapshot posts `Event.coldLeaves` to its node, with a random value.
     var hasColdLeaves = false
     /// The writes that one sync of a stand-in disk covers.
     var writeBatch = Int.max
