@@ -212,11 +212,18 @@ struct ClusterRun {
     private mutating func surveyContent() {
         guard !wasStopped, sim.world.bestInformedHost?.state.catalog.featureLevel ?? .baseline >= .contentSurveys else { return }
         sim.world.scrub()
+        var scrubbed = Set(sim.world.hosts.filter(\.isUp).map(\.index))
         for place in scenario.filesystems.indices where isPresent(place) {
             var (since, version) = (sim.world.now, sim.world.newestReplica(of: place)?.namespace.version)
             var found = sim.world.survey(place, since: since)
             for _ in 0..<120 where found == nil && !wasStopped {
                 _ = run("survey", for: .milliseconds(500))
+                // A node that was restarting has missed the scrub, and still counts its corrupt chunks as copies.
+                let running = Set(sim.world.hosts.filter(\.isUp).map(\.index))
+                if !running.isSubset(of: scrubbed) {
+                    sim.world.scrub()
+                    (scrubbed, since) = (scrubbed.union(running), sim.world.now)
+                }
                 // A commit whose client has given up may still be applied. A survey that began before it cannot count its chunks.
                 let newest = sim.world.newestReplica(of: place)?.namespace.version
                 if newest != version { (since, version) = (sim.world.now, newest) }
