@@ -32,14 +32,14 @@ import Testing
         }
     }
 
-    private func move(_ id: FilesystemID, to region: String, _ cluster: TestCluster) throws {
+    private func move(_ id: FilesystemID, to region: String, _ cluster: TestCluster, on node: Int = 2) throws {
         let record = try #require(cluster.catalog.filesystems[id])
         var policy = record.policy
         policy.scope = RegionScope(stored: [RegionID(region)], onDemand: [])
         let planner = ReplicaPlanner(
             group: record.group, purpose: .volume, policy: policy, table: cluster.catalog.regionTable, keeping: record.plan)
         let plan = try planner.plan(home: RegionID(region))
-        _ = try cluster.change(.setRegions(record.group, policy.scope, plan, expectedRevision: record.planRevision), on: 2).filesystem()
+        _ = try cluster.change(.setRegions(record.group, policy.scope, plan, expectedRevision: record.planRevision), on: node).filesystem()
     }
 
     private func awaitDeletion(_ id: FilesystemID, _ cluster: TestCluster, on node: Int) throws {
@@ -99,5 +99,26 @@ import Testing
         #expect(cluster.hosts[0].state.namespace(of: record.id)?.version == VersionID(6))
         cluster.releaseStalled()
         try awaitDeletion(record.id, cluster, on: 0)
+    }
+
+    /// The plan drops a voter that has been down since before the volume's creation. The move then needs its vote.
+    @Test func aFirstVoterThatMissedTheCreationStillVotes() throws {
+        let cluster = TestCluster(["us", "eu", "ap"].map { .init(name: $0, nodes: 1) }, roundTrip: ClusterTests.roundTrip, seed: 4)
+        try #require(cluster.settle())
+        cluster.fail(2)
+        let id = try cluster.create(.volume, "data", region: "us", on: 0)
+        func isSettled() -> Bool { cluster.hosts[0].state.catalog.filesystems[id]?.isSettled == true }
+        try #require(cluster.run(for: .seconds(60)) { isSettled() })
+        try commit(1...2, id, cluster, on: 0)
+        try move(id, to: "us", cluster, on: 0)
+        cluster.fail(1)
+        cluster.run(for: .seconds(10))
+        let record = try #require(cluster.hosts[0].state.catalog.filesystems[id])
+        try #require(cluster.hosts[0].state.node.groups.raft.configuration(of: record.group)?.isVoter(NodeID(3)) == true)
+        try #require(!record.plan.contains(NodeID(3)))
+        cluster.restart(2)
+        try #require(cluster.run(for: .seconds(120)) { isSettled() })
+        try commit(3...3, id, cluster, on: 0)
+        #expect(cluster.run(for: .seconds(300)) { cluster.hosts[2].state.namespace(of: id) == nil })
     }
 }

@@ -97,6 +97,13 @@ extension NodeState {
         for id in ids { node.requests.signal(.progress(id), now: node.now) }
     }
 
+    /// For a node without a replica: whether it is one of the group's first voters, and was down until the plan had changed. Only such a
+    /// node can be a voter without ever having stored an entry. Tombstones distinguish it from a node that has deleted its replica.
+    private func hasMissedFounding(_ record: FilesystemRecord) -> Bool {
+        record.settledPlan <= 1 && record.foundingPlan.isVoter(node.settings.id) && node.supports(.tombstones)
+            && !node.groups.tombstones.contains(record.group)
+    }
+
     /// Starts, removes or updates this node's replica of one file system.
     mutating func follow(_ record: FilesystemRecord) {
         guard !node.groups.isLoading(record.group) else { return mover.followScope(record, &node) }
@@ -104,7 +111,8 @@ extension NodeState {
         let running = node.groups.raft.contains(record.group) || node.halt(of: record.group) != nil
         let planned = record.isStored && record.plan.contains(node.settings.id)
         // A replica that the plan has dropped stays until the group has settled: its vote and its chunks may be needed until then.
-        let leaving = record.isStored && !record.isSettled && (running || node.groups.hasRestored(record.group))
+        let leaving =
+            record.isStored && !record.isSettled && (running || node.groups.hasRestored(record.group) || hasMissedFounding(record))
         // A diverged replica starts only to halt again, which reports it and keeps it from being deleted.
         let isWanted = planned || leaving || record.isStored && node.groups.hasRestoredDiverged(record.group)
         if isWanted, !running, !node.isUnbound || node.groups.hasRestored(record.group) { startGroup(record) }
