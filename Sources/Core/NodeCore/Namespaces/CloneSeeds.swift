@@ -49,9 +49,12 @@ struct CloneSeeds {
         var storage: Storage
     }
 
+    private static let requestLimit = 16
+
     private var seeds: [Seed] = []
-    /// The last request to a peer.
-    private(set) var requested: (digest: Digest, at: Instant)?
+    /// The last request for each seed, oldest first. The log may also name a seed that no node has, in an entry that will be rejected.
+    /// Requests for that one must not delay those for the seed that is needed.
+    private var requests: [(digest: Digest, at: Instant)] = []
     /// An index at or after the entry that has installed a seed.
     private var installedBy: UInt64?
 
@@ -61,7 +64,11 @@ struct CloneSeeds {
     subscript(digest: Digest) -> Seed? { seeds.first { $0.digest == digest } }
 
     mutating func restore(_ machine: GroupMachine) { seeds.append(Seed(digest: machine.digest, machine: machine, storage: .durable)) }
-    mutating func noteRequest(for digest: Digest, now: Instant) { requested = (digest, now) }
+    func lastRequest(for digest: Digest) -> Instant? { requests.first { $0.digest == digest }?.at }
+
+    mutating func noteRequest(for digest: Digest, now: Instant) {
+        requests = requests.filter { $0.digest != digest }.suffix(Self.requestLimit - 1) + [(digest: digest, at: now)]
+    }
 
     mutating func beginSaving(_ machine: GroupMachine, token: WaitToken) {
         let digest = machine.digest

@@ -29,7 +29,7 @@ enum SeedExchange {
         let seed = node.groups.with(group) { $0.seeds[name.digest] } ?? nil
         if case .failed(let reason, _)? = seed?.storage { return refusal("cannot store its metadata (\(reason))", "check that node") }
         let hasSource = origin.flatMap(node.group(of:)).map(node.groups.contains) ?? false
-        if seed == nil, !hasSource, node.groups.with(group, { $0.seeds.requested?.digest }) != name.digest,
+        if seed == nil, !hasSource, node.groups.with(group, { $0.seeds.lastRequest(for: name.digest) == nil }) == true,
             !node.memory.holds(files: name.files)
         {
             return refusal("has too little free memory for \(name.files) files", "add memory, or clone to the nodes of the source")
@@ -60,7 +60,7 @@ enum SeedExchange {
             if case .failed(_, let time) = seed.storage, time + savePause <= node.now { save(seed.machine, of: group, &node) }
             return
         }
-        if let last = seeds.requested, node.now < last.at + requestPause { return }
+        if let last = seeds.lastRequest(for: digest), node.now < last + requestPause { return }
         let now = node.now
         _ = node.groups.update(group) { $0.seeds.noteRequest(for: digest, now: now) }
         if peer != node.settings.id {
@@ -86,7 +86,7 @@ enum SeedExchange {
     static func receive(_ seed: GroupMachine, for group: GroupID, _ node: inout NodeServices) {
         let digest = seed.digest
         let isWanted = node.groups.with(group) {
-            $0.machine.acceptsSeeds && $0.seeds.requested?.digest == digest && $0.seeds[digest] == nil
+            $0.machine.acceptsSeeds && $0.seeds.lastRequest(for: digest) != nil && $0.seeds[digest] == nil
         }
         if isWanted == true { save(seed, of: group, &node) } else { node.discard(seed) }
     }
