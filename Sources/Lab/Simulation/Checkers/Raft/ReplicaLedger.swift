@@ -52,6 +52,10 @@ struct ReplicaLedger {
     private var durableLogs: [GroupID: DurableLog] = [:]  // looked up only
     private var appliedMarks: [GroupID: ReplicaPosition.Mark] = [:]  // looked up only
     private var unsyncedWrites: [Write] = []
+    /// The groups whose replica the node has deleted, and for which it has written nothing since.
+    private var deleted: Set<GroupID> = []  // looked up only
+    /// The groups whose deleted replica came back with a restart, because the deletion had not reached the disk.
+    private(set) var revived: Set<GroupID> = []  // looked up only
 
     init() {}
 
@@ -63,7 +67,10 @@ struct ReplicaLedger {
     }
 
     mutating func noteWrites(_ writes: [(GroupID, RaftPersist)], token: UInt64) {
-        for (group, persist) in writes { unsyncedWrites.append(Write(token: token, group: group, persist: persist)) }
+        for (group, persist) in writes {
+            unsyncedWrites.append(Write(token: token, group: group, persist: persist))
+            deleted.remove(group)
+        }
     }
 
     /// The log is synced in order.
@@ -75,12 +82,16 @@ struct ReplicaLedger {
         }
     }
 
-    mutating func noteSnapshot(of group: GroupID, at index: UInt64) { durableLogs[group, default: DurableLog()].saveSnapshot(at: index) }
+    mutating func noteSnapshot(of group: GroupID, at index: UInt64) {
+        durableLogs[group, default: DurableLog()].saveSnapshot(at: index)
+        deleted.remove(group)
+    }
 
     mutating func noteRestart(from restored: NodeState.Restored) {
         durableLogs = [:]
         unsyncedWrites = []
         for (group, raft, _) in restored.groups {
+            if deleted.contains(group), raft.snapshot != nil || !raft.entries.isEmpty { revived.insert(group) }
             durableLogs[group, default: DurableLog()].write(raft.entries, truncatingFrom: nil)
             noteSnapshot(of: group, at: raft.snapshot?.index ?? 0)
         }
@@ -89,6 +100,8 @@ struct ReplicaLedger {
     /// Returns the newest entry that the replica had applied.
     mutating func remove(_ group: GroupID) -> ReplicaPosition.Mark? {
         durableLogs[group] = nil
+        deleted.insert(group)
+        revived.remove(group)
         unsyncedWrites.removeAll { $0.group == group }
         return appliedMarks.removeValue(forKey: group)
     }

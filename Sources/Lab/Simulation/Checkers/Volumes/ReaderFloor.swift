@@ -1,3 +1,4 @@
+import Catalog
 import FileAPI
 import NodeCore
 import Primitives
@@ -5,7 +6,7 @@ import Primitives
 /// The oldest version of a volume that one machine may give a reader who cannot reach the leader.
 ///
 /// Such a reader may get a stale version. But a node never goes back behind a version that it has offered, even after a restart, and a
-/// new replica never offers a version from before it joined.
+/// new replica never offers a version from before it joined. A replica whose deletion a crash has undone is not new.
 struct ReaderFloor {
     /// A node records a version with its next housekeeping, and then syncs it. In nanoseconds.
     static let grace: Int64 = 3_000_000_000
@@ -13,8 +14,17 @@ struct ReaderFloor {
     private(set) var version: UInt64 = 0
     /// The oldest of the latest offers. It becomes the floor if the machine runs undisturbed for the grace period.
     private var pending: (version: UInt64, since: Int64, life: UInt32)?
+    /// The newest version that existed while the machine had no replica.
+    private var missed: UInt64 = 0
 
-    mutating func raise(to version: UInt64) { self.version = max(self.version, version) }
+    private mutating func raise(to version: UInt64) { self.version = max(self.version, version) }
+
+    mutating func noteAbsence(at version: UInt64) { missed = max(missed, version) }
+
+    mutating func noteReplica(isNew: Bool) {
+        if isNew { raise(to: missed) }
+        missed = 0
+    }
 
     mutating func note(offered: UInt64, by host: Host, at now: Int64) {
         if let pending, pending.life == host.life, max(host.pausedUntil, host.disk.stalledUntil, host.disk.slowUntil) < pending.since,
@@ -37,8 +47,11 @@ extension HistoryChecker {
             guard let id = world.filesystems[place].id else { continue }
             let newest = world.newestHost(of: id).flatMap { node in world.hosts[node].ask { $0.members(of: id) } }
             for host in world.hosts where host.isUp && !host.isReplaced {
-                if let newest, !newest.nodes.contains(host.id), host.ask({ $0.version(of: id) }) == nil {
-                    host.readerFloors[place, default: ReaderFloor()].raise(to: newest.version.rawValue)
+                if host.ask({ $0.version(of: id) }) != nil {
+                    let isRevived = host.ask { $0.catalogRecord(id)?.group }.map(host.ledger.revived.contains) ?? false
+                    host.readerFloors[place]?.noteReplica(isNew: !isRevived)
+                } else if let newest, !newest.nodes.contains(host.id) {
+                    host.readerFloors[place, default: ReaderFloor()].noteAbsence(at: newest.version.rawValue)
                 }
                 guard let offered = host.ask({ $0.versionWithoutLeader(of: id) })?.rawValue else { continue }
                 world.statistics.checks.count(.volume)
