@@ -194,11 +194,12 @@ import Testing
     /// In the first two, a restarted replica replays its log in small batches. Then a read waits for a relay during a move, a recovery
     /// meets a drain, a recovery meets a lagging voter, a proposal outlives its copies, a snapshot reaches a replica before it starts,
     /// a session is opened on a paused node, a recovery meets a node that is still loading, a node with corrupt chunks restarts during
-    /// the final survey, a recovery counts a first voter that never had a replica, a lagging replica meets two attempts at a clone, and
-    /// a crash undoes the deletion of a replica.
+    /// the final survey, a recovery counts a first voter that never had a replica, a lagging replica meets two attempts at a clone, a
+    /// crash undoes the deletion of a replica, and a replica that a move has dropped is still loading.
     @Test(
-        arguments: [174, 637, 3_724, 10_796, 10_868, 71_189, 200_880, 201_546, 950_135, 3_000_236, 4_006_697, 6_009_258, 7_004_581]
-            as [UInt64])
+        arguments: [
+            174, 637, 3_724, 10_796, 10_868, 71_189, 200_880, 201_546, 950_135, 3_000_236, 4_006_697, 6_009_258, 7_004_581, 7_007_587,
+        ] as [UInt64])
     func worldsThatHaveFoundBugsStayClean(seed: UInt64) {
         #expect(Simulation.run(.swarm(Self.map, seed: seed), seed: seed, storage: NodeStorage.maker()).violations == [])
     }

@@ -20,6 +20,8 @@ struct ReplicaLedger {
 
         init() {}
 
+        var isEmpty: Bool { snapshotIndex == 0 && runs.isEmpty }
+
         mutating func write(_ entries: [RaftEntry], truncatingFrom truncation: UInt64?) {
             let cut = min(truncation ?? .max, entries.first?.index ?? .max)
             runs.removeAll { $0.first >= cut }
@@ -60,6 +62,9 @@ struct ReplicaLedger {
     init() {}
 
     func holds(_ mark: ReplicaPosition.Mark, of group: GroupID) -> Bool { durableLogs[group]?.holds(mark) ?? false }
+
+    /// Whether the disk has a replica, even one that the node has not loaded or started yet. A tombstone is none.
+    func storesReplica(of group: GroupID) -> Bool { durableLogs[group]?.isEmpty == false }
 
     mutating func noteApplied(_ entry: RaftEntry, of group: GroupID) {
         guard entry.index > appliedMarks[group]?.index ?? 0 else { return }

@@ -46,11 +46,11 @@ extension HistoryChecker {
         where world.filesystems[place].kind == .volume && world.filesystems[place].survivingVersion == nil {
             guard let id = world.filesystems[place].id else { continue }
             let newest = world.newestHost(of: id).flatMap { node in world.hosts[node].ask { $0.members(of: id) } }
+            let group = world.hosts.lazy.filter(\.isUp).compactMap { host in host.ask { $0.catalogRecord(id)?.group } }.first
             for host in world.hosts where host.isUp && !host.isReplaced {
                 if host.ask({ $0.version(of: id) }) != nil {
-                    let isRevived = host.ask { $0.catalogRecord(id)?.group }.map(host.ledger.revived.contains) ?? false
-                    host.readerFloors[place]?.noteReplica(isNew: !isRevived)
-                } else if let newest, !newest.nodes.contains(host.id) {
+                    host.readerFloors[place]?.noteReplica(isNew: group.map(host.ledger.revived.contains) != true)
+                } else if let newest, let group, !newest.nodes.contains(host.id), !host.ledger.storesReplica(of: group) {
                     host.readerFloors[place, default: ReaderFloor()].noteAbsence(at: newest.version.rawValue)
                 }
                 guard let offered = host.ask({ $0.versionWithoutLeader(of: id) })?.rawValue else { continue }
