@@ -85,6 +85,21 @@ def test_a_warmed_region_reads_while_it_is_isolated(cluster, on_demand, faults):
             assert os.pread(file.fileno(), len(data) + 2, offset - 1) == b"\0" + data + b"\0"
 
 
+@pytest.mark.parametrize("path", ["set", "set/weights"])
+def test_warming_continues_within_its_first_file(on_demand, faults, path):
+    volume, local, size = on_demand, on_demand.nodes[LOCAL_NODE], 160 * MIB
+    version = volume.put({"set/weights": os.urandom(size)})
+    wait_for_metadata(volume)
+    # A step ends after two seconds, and this file takes many round trips.
+    faults.slow(HOME, LOCAL, 800)
+    steps = [local("POST", f"{volume.url}/warm/{path}", version=version).json()]
+    assert steps[0]["files"] == 0 and 0 < steps[0]["bytes"] < size
+    faults.clear()
+    while cursor := steps[-1].get("next_cursor"):
+        steps.append(local("POST", f"{volume.url}/warm/{path}", cursor=cursor).json())
+    assert (sum(step["files"] for step in steps), sum(step["bytes"] for step in steps)) == (1, size)
+
+
 def test_warming_a_mount_fills_its_disk_cache(cluster, on_demand, faults, tmp_path):
     """The cache holds only files over 1 MiB."""
     files, cache = {"a": os.urandom(3 * MIB), "b/c": os.urandom(2 * MIB)}, tmp_path / "cache"

@@ -33,7 +33,8 @@ struct TreeCursor: Sendable {
 }
 
 extension TreeCursor {
-    init(text: String) throws(FileFailure) {
+    /// A page of a listing always has an entry. With `mayBeAtStart`, the walk need not have passed one.
+    init(text: String, mayBeAtStart: Bool = false) throws(FileFailure) {
         let invalid = JSON.invalid("cursor", "must be the next_cursor of an earlier page")
         guard let bytes = Base64.decode(text.replacing("-", with: "+").replacing("_", with: "/")) else { throw invalid }
         var reader = XDRReader(bytes)
@@ -47,7 +48,7 @@ extension TreeCursor {
         } catch {
             throw invalid
         }
-        guard !trail.isEmpty, trail.allSatisfy({ FilePath($0.name)?.components == [$0.name] }) else { throw invalid }
+        guard mayBeAtStart || !trail.isEmpty, trail.allSatisfy({ FilePath($0.name)?.components == [$0.name] }) else { throw invalid }
     }
 }
 

@@ -26,7 +26,7 @@ extension APIRoutes {
         let (record, root) = (try await volumeRecord(request, manage: false), try request.filePath())
         let parts = (try request.argument("cursor") ?? "0").split(separator: ":", maxSplits: 1)
         guard let offset = parts.first.flatMap({ UInt64($0) }) else { throw JSON.invalid("cursor", "must be a next_cursor") }
-        let cursor = parts.count > 1 ? try TreeCursor(text: String(parts[1])) : TreeCursor()
+        let cursor = parts.count > 1 ? try TreeCursor(text: String(parts[1]), mayBeAtStart: true) : TreeCursor()
         let region = await service.status().region
         if let origin = request.request.headers[values: .atollVia].first(where: { $0 != region.name }) {
             throw FileFailure(
