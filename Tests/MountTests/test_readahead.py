@@ -33,6 +33,12 @@ def records(length, piece, count):
     return read
 
 
+def separate_records(root):
+    """Each is a page longer than the kernel's largest request, and so far from the next that the kernel's readahead never reaches it."""
+    with open(root / "records", "rb", buffering=0) as file:
+        return sum(len(os.pread(file.fileno(), MIB + 4 * KIB, offset)) for offset in range(SIZE - 4 * MIB, 0, -4 * MIB))
+
+
 def mapped(advice, count):
     def read(root):
         with open(root / "records", "rb") as file, mmap.mmap(file.fileno(), 0, prot=mmap.PROT_READ) as pages:
@@ -67,6 +73,7 @@ PATTERNS = {
     "pages": records(4 * KIB, 4 * KIB, 400),
     "buffered records": records(112 * KIB, 8 * KIB, 40),
     "large records": records(MIB + 4 * KIB, MIB + 4 * KIB, 20),
+    "separate large records": separate_records,
     "mapped pages": mapped(mmap.MADV_NORMAL, 60),
     "mapped at random": mapped(mmap.MADV_RANDOM, 200),
     "headers": headers,

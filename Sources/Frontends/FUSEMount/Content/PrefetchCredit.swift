@@ -4,7 +4,8 @@
 /// which lets prefetching start again. A mount therefore fetches at most 1.5 times what is requested, plus the initial credit. The kernel
 /// requests up to twice what it would of a local disk (`MountOptions.kernelReadahead`).
 ///
-/// Together, that keeps a mount within three times the bytes that a local disk would read (Tests/MountTests/test_readahead.py). The credit
+/// Together, that keeps a mount within three times the bytes that a local disk would read (Tests/MountTests/test_readahead.py). For records
+/// of just over 1 MiB some kernels request that much by themselves, so `ScatteredReads` adds nothing unless the link is slow. The credit
 /// does not cover a network file system's reads between writes to the same file, nor whole chunks that a node or a disk cache fetches.
 struct PrefetchCredit {
     private(set) var bytes: Int

@@ -8,6 +8,8 @@ struct ScatteredReads: Sendable {
     private static let (windowMin, predictionMax): (UInt64, UInt64) = (1 << 20, 4 << 20)
     /// A run of this many bytes gets the full window again.
     private static let sequentialRun = 32 << 20
+    /// Some kernels follow a read of just over 1 MiB with up to 2 MiB of their own readahead, in requests far longer than those of a fault.
+    private static let (recordRequestMin, recordRunMax) = (512 << 10, UInt64(3 << 20))
     private static let rangesMax = 1_024
     /// A slower fetch has crossed regions, where waiting costs more than unused bytes do.
     private static let nearLatency = Duration.milliseconds(50)
@@ -40,6 +42,7 @@ struct ScatteredReads: Sendable {
         var length = UInt64(window.count)
         if isNear, run.count < Self.sequentialRun {
             let (done, expected) = (UInt64(run.count), min(earlierRuns.0, earlierRuns.1))
+            if read.count >= Self.recordRequestMin, max(done, expected) <= Self.recordRunMax { return read.upperBound..<read.upperBound }
             // One page fault already reads `slack` bytes, so such a run predicts nothing.
             let predicted = expected > max(done, Self.slack) ? min(expected - done, Self.predictionMax) : 0
             length = max(min(length, max(Self.windowMin, done / 8)), predicted)
