@@ -32,10 +32,11 @@ import Testing
         }
     }
 
-    private func move(_ id: FilesystemID, to region: String, _ cluster: TestCluster, on node: Int = 2) throws {
+    private func move(_ id: FilesystemID, to region: String, readIn others: [String] = [], _ cluster: TestCluster, on node: Int = 2) throws
+    {
         let record = try #require(cluster.catalog.filesystems[id])
         var policy = record.policy
-        policy.scope = RegionScope(stored: [RegionID(region)], onDemand: [])
+        policy.scope = RegionScope(stored: [RegionID(region)], onDemand: others.map { RegionID($0) })
         let planner = ReplicaPlanner(
             group: record.group, purpose: .volume, policy: policy, table: cluster.catalog.regionTable, keeping: record.plan)
         let plan = try planner.plan(home: RegionID(region))
@@ -72,6 +73,50 @@ import Testing
         cluster.releaseStalled()
         try awaitDeletion(record.id, cluster, on: 1)
         #expect(cluster.hosts[0].state.namespace(of: record.id)?.version == VersionID(8))
+    }
+
+    /// The three nodes of `us` get replicas, which stall early in the log. A second move keeps only two of them.
+    @Test(arguments: [(false, false), (false, true), (true, false), (true, true)])
+    func aReplicaThatIsDroppedBeforeItHasCaughtUpServesNoOldVersion(hasReturned: Bool, restarts: Bool) throws {
+        let cluster = TestCluster(
+            [.init(name: "us", nodes: 3), .init(name: "eu", nodes: 1), .init(name: "ap", nodes: 1)], roundTrip: ClusterTests.roundTrip,
+            seed: 4
+        ) { ($0.raft.maximumAppendEntries, $0.raft.maximumInflightMessages) = (1, 1) }
+        try #require(cluster.settle())
+        let (home, first) = hasReturned ? ("us", 0) : ("eu", 3)
+        var policy = ReplicationPolicy.volume
+        policy.scope = RegionScope(stored: [RegionID(home)], onDemand: [])
+        policy.replicasPerRegion = 2
+        let id = try cluster.create(.volume, "data", region: home, on: first, policy: policy)
+        cluster.run(for: .seconds(10))
+        try commit(1...6, id, cluster, on: first)
+        let group = try #require(cluster.catalog.filesystems[id]).group
+        if hasReturned {
+            try move(id, to: "eu", cluster)
+            for node in 0...2 { try awaitDeletion(id, cluster, on: node) }
+        }
+        func version(_ node: Int) -> VersionID { cluster.hosts[node].state.namespace(of: id)?.version ?? VersionID(0) }
+        func hasBegun() -> Bool { (0...2).allSatisfy { version($0) >= VersionID(1) } }
+        cluster.stalls = { sender, message in
+            guard sender == 3, case .raft(let batch) = message, hasBegun() else { return false }
+            return batch.items.contains { $0.group == group }
+        }
+        try move(id, to: "us", cluster)
+        try #require(cluster.run(for: .seconds(30)) { hasBegun() })
+        cluster.run(for: .seconds(5))
+        try move(id, to: "eu", readIn: ["us"], cluster)
+        cluster.run(for: .seconds(10))
+        let dropped = try #require((0...2).first { cluster.hosts[$0].state.node.isLeaving(group) })
+        if restarts {
+            cluster.fail(dropped)
+            cluster.restart(dropped)
+            cluster.run(for: .seconds(10))
+        }
+        try #require(version(dropped) >= VersionID(1) && version(dropped) < VersionID(6))
+        #expect(cluster.hosts[dropped].state.versionWithoutLeader(of: id) == nil)
+        #expect(throws: FileFailure.self) { try cluster.open(id, on: dropped) }
+        cluster.releaseStalled()
+        try awaitDeletion(id, cluster, on: dropped)
     }
 
     @Test func aTombstoneOutlivesARestartButNotItsFilesystem() throws {

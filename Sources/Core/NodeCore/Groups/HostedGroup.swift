@@ -124,6 +124,7 @@ struct HostedGroup {
     private mutating func noteMembers(_ members: [NodeID]) {
         var joinedAt = OrderedTable<NodeID, VersionID>()
         for member in members { joinedAt[member] = lag.joinedAt[member] ?? version ?? VersionID(0) }
+        lag.formerMembers = (lag.formerMembers + lag.joinedAt.keys).filter { !joinedAt.contains($0) }
         lag.joinedAt = joinedAt
     }
 

@@ -46,6 +46,8 @@ struct LagTable {
     var reports = OrderedTable<NodeID, VolumeProgress>()
     /// The members as of the applied log, each with the version at which it became one, or with that of the snapshot that lists it.
     var joinedAt = OrderedTable<NodeID, VersionID>()
+    /// The nodes that the applied log has removed from `joinedAt`.
+    var formerMembers: [NodeID] = []
     /// The replica began empty in a group that has moved, and has not reached the leader's commit index yet. `joinedAt` cannot show that:
     /// the old entries may list this node from an earlier membership.
     var isReplaying = false
@@ -63,6 +65,9 @@ struct LagTable {
 }
 
 extension LagTable {
+    /// Whether the node is or was a member, as far as the applied log and its snapshot show.
+    func hasListed(_ node: NodeID) -> Bool { joinedAt.contains(node) || formerMembers.contains(node) }
+
     func progress(of group: GroupID, applied: VersionID) -> VolumeProgress {
         var complete = applied
         if let first = incoming.first?.key { complete = VersionID(first.rawValue - min(1, first.rawValue)) }

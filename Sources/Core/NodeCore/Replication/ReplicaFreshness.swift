@@ -87,9 +87,11 @@ enum ReplicaFreshness {
         _ = node.groups.update(group) { if $0.applied >= max(commit, 1) { $0.lag.isReplaying = false } }
     }
 
-    /// Whether the plan has dropped this replica, and it has heard from no other since the node started. It may be arbitrarily old.
+    /// Whether the plan has dropped this replica, and it may be arbitrarily old: it has heard from no other since the node started, or it
+    /// was dropped before it had caught up.
     static func isReplacedReplica(of group: GroupID, _ node: NodeServices) -> Bool {
-        node.isLeaving(group) && node.groups.with(group) { $0.lag.reports.isEmpty } == true
+        node.isLeaving(group)
+            && node.groups.with(group) { $0.lag.reports.isEmpty || $0.lag.isReplaying || !$0.lag.hasListed(node.settings.id) } == true
     }
 
     /// Whether a session can begin without a leader: the replica is not new, has replayed its log, and does not look empty only because
