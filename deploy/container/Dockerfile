@@ -1,5 +1,5 @@
 # An image with the package that `make dist` builds. From the root of the repository:
-#   docker build --file deploy/container/Dockerfile --tag atoll:0.1.0 .
+#   docker build --file deploy/container/Dockerfile --tag atoll:0.2.0 .
 FROM debian:12-slim
 ARG TARGETARCH
 

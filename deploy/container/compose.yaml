@@ -3,7 +3,7 @@
 name: atoll
 
 x-container: &container
-  image: atoll:0.1.0
+  image: atoll:0.2.0
   # `setup` builds the image if it is missing, or with --build. Never take one of this name from a registry.
   pull_policy: never
   read_only: true

@@ -58,7 +58,7 @@ from .secret import Secret
 from .volume import Volume
 from .volume_mount import VolumeMount
 
-__version__ = "0.1.0"
+__version__ = "0.2.0"
 
 __all__ = [
     "App",

@@ -3,5 +3,5 @@ name: atoll-csi
 description: The CSI driver that mounts Atoll's volumes and network file systems in pods
 type: application
 version: 0.3.0
-appVersion: "0.1.0"
+appVersion: "0.2.0"
 kubeVersion: ">=1.27.0-0"
