@@ -91,11 +91,6 @@ def test_a_long_trash_is_cut_short_and_shown_as_text(visit):
 def test_the_list_works_without_the_trash(visit, api, name):
     api.create(name)
     page = visit(f"/storage?search={name}")
-    page.route("**/v1/trash", failure(404, "not_found", "there is no such route"))
-    page.reload()
-    expect(link(page, name)).to_be_visible()
-    expect(page.locator("#trash")).to_be_hidden()
-
     page.route("**/v1/trash", failure(503, "unavailable", "the catalog has no leader"))
     page.reload()
     expect(link(page, name)).to_be_visible()

@@ -6,7 +6,6 @@ import pytest
 
 import atoll
 from atoll._api import batches
-from atoll._api.session import Session
 from atoll._api.transport import Transport
 from storage import ProgressLog, contents, put
 
@@ -88,17 +87,6 @@ def test_a_failure_inside_a_batch_names_its_file(volume):
     with pytest.raises(IsADirectoryError, match="'/b'"):
         put(volume, {"a": b"a", "b": b"b", "c": b"c"})
     assert contents(volume) == {"b/inside": b"1"}
-
-
-def test_an_older_node_gets_one_request_for_each_file(volume, tree, tmp_path, uploads, monkeypatch):
-    perform = Session.perform
-
-    def older(self, operation, **fields):
-        return {name: value for name, value in perform(self, operation, **fields).items() if name != "accepts_batches"}
-
-    monkeypatch.setattr(Session, "perform", older)
-    upload(volume, tmp_path)
-    assert (uploads, contents(volume)) == (["PUT"] * len(tree), tree)
 
 
 @pytest.mark.parametrize("kind", ["volume", "nfs"])

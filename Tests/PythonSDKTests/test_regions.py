@@ -6,7 +6,6 @@ from pathlib import Path
 import pytest
 
 import atoll
-from atoll._api.transport import Transport
 from atoll.exception import ExecutionError, InvalidError, NotFoundError, PermissionDeniedError, TimeoutError
 from clusters import REGIONS
 from storage import ProgressLog, contents, put, read
@@ -39,20 +38,6 @@ def test_invalid_regions_create_nothing(cluster, name):
     for stored, cached in [([], None), (3, None), ("mars", None), (TOKYO, TOKYO), ("all", REGIONS)]:
         with pytest.raises(InvalidError):
             atoll.Volume.objects.create(name, replicate_to=stored, on_demand=cached)
-    with pytest.raises(NotFoundError):
-        atoll.Volume.from_name(name).hydrate()
-
-
-def test_a_volume_whose_regions_were_ignored_is_deleted(cluster, name, monkeypatch):
-    call = Transport.call
-
-    def call_older_node(transport, request):
-        (request.json or {}).pop("replicate_to", None)
-        return call(transport, request)
-
-    monkeypatch.setattr(Transport, "call", call_older_node)
-    with pytest.raises(ExecutionError, match="upgrade the cluster"):
-        atoll.Volume.objects.create(name, replicate_to=IRELAND)
     with pytest.raises(NotFoundError):
         atoll.Volume.from_name(name).hydrate()
 

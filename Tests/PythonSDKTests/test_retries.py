@@ -102,13 +102,6 @@ def test_a_tag_deletion_spares_a_new_tag(proxy, tagged):
     assert tagged.tags() == {"prod": 2}
 
 
-def test_a_tag_move_without_a_history_is_not_repeated(proxy, tagged, monkeypatch):
-    monkeypatch.setattr(tags, "_HISTORY_FEATURE_LEVEL", 1_000, raising=False)
-    with unknown():
-        losing(proxy, tagged, "PUT", lambda: tagged.tag("prod", 2)).tag("prod", 1)
-    assert tagged.tags() == {"prod": 2}
-
-
 def test_a_tag_move_that_never_arrived_is_repeated(proxy, tagged, short_timeouts):
     withhold(proxy, "PUT")
     assert through(proxy, tagged).tag("prod", 1) == tagged.tags()["prod"] == 1

@@ -206,8 +206,3 @@ def test_refusals(volume, mount, point, tmp_path):
         with pytest.raises(InvalidError):
             call()
     assert (volume.tags(), contents(volume)) == ({}, {"d/a": b"1"})
-
-
-def test_the_failure_of_an_older_mount_is_decoded():
-    error = _mount_requests._older_error(b"\0\0\0\xca\0\0\0\6reload\0\0\0\0\0\0\0\0\0\5cause\0\0\0\0\0\0\4hint")
-    assert (error["code"], error["cause"], error["hint"]) == ("conflict", "cause", "hint")

@@ -8,12 +8,10 @@ import json
 import os
 import re
 import secrets
-import struct
 from dataclasses import dataclass
 from pathlib import Path
 
 from . import _threads
-from ._api import decode
 from ._api.transport import JSON
 from .exception import VolumeMountError
 
@@ -27,7 +25,6 @@ _REASONS = {
     **dict.fromkeys((errno.ENOTCONN, errno.ECONNABORTED), "the process of the mount on {} has exited; remount it or restart the container"),
     errno.EOPNOTSUPP: "{} takes no requests; it must be a volume's mount point, served by a current atoll program",
 }
-_OLDER_CODES = {16: "busy", 202: "conflict"}
 
 
 @dataclass(frozen=True)
@@ -71,8 +68,6 @@ def send(directory: str, request: JSON, subject: str) -> JSON:
     except OSError as error:
         reason = _REASONS[error.errno].format(directory) if error.errno in _REASONS else f"{directory}: {error.strerror}"
         raise VolumeMountError(f"cannot {subject}: {reason}") from None
-    if "outcome" not in reply and "error" not in reply:
-        reply["error"] = _older_error(decode.path(reply, "failure").encode(errors="surrogateescape"))
     return reply
 
 
@@ -118,13 +113,3 @@ def _libc() -> ctypes.CDLL:
     library = ctypes.CDLL(None, use_errno=True)
     library.getxattr.restype = ctypes.c_ssize_t
     return library
-
-
-def _older_error(failure: bytes) -> JSON:
-    """A mount from before tags reports a failure only as XDR: a code and four strings."""
-    error, offset = {"code": _OLDER_CODES.get(struct.unpack_from(">I", failure)[0], "io_error")}, 4
-    for field in ("operation", "object", "cause", "hint"):
-        (length,) = struct.unpack_from(">I", failure, offset)
-        error[field] = failure[offset + 4 : offset + 4 + length].decode(errors="replace")
-        offset += 4 + length + -length % 4
-    return error

@@ -125,7 +125,7 @@ def _warn(directory: str, request: JSON, reply: JSON) -> None:
     notices, _ = _caveats.split_notices("\n".join(reply.get("conflict_notices", ())))
     _caveats.warn_notices(notices)
     _caveats.warn_dropped_notices(volume_id, reply.get("dropped_conflict_notices", 0))
-    # Another process may have taken this commit's notice, and an older mount returns none.
+    # Another process may have taken this commit's notice.
     if outcome["type"] == "receipt" and not any(notice.startswith(f"v{outcome['version']} ") for notice in notices):
         _caveats.warn_conflicts(volume_id, outcome["version"], decode.receipt(outcome).conflicts)
     if request["op"] == "reload":

@@ -20,7 +20,6 @@ import { snapshotsPanel } from "./fs-snapshots.js";
 import { onCluster } from "./live.js";
 
 const POLL_MS = 2000;
-const TRASH_FEATURE_LEVEL = 18;
 const ID = /^(vo|sv)-[A-Za-z0-9]{22}$/;
 
 /** Each has `show(place)` and `stop()`. */
@@ -111,23 +110,21 @@ function setUpTabs() {
 }
 
 /** The page cannot see `limits.trash_s`, so it does not promise that the trash is enabled. */
-function deletionWarning(featureLevel) {
+function deletionWarning() {
   const effect = `This deletes all its files and ${isVolume() ? "versions" : "snapshots"}, and its mounts stop working.`;
-  if (!known.filesystem.name || featureLevel < TRASH_FEATURE_LEVEL) return `${effect} It cannot be undone.`;
+  if (!known.filesystem.name) return `${effect} It cannot be undone.`;
   return `${effect} Unless this cluster's trash is disabled, you can undelete it on the Storage page, by default for a day.`;
 }
 
 function setUpDelete() {
   const { id, kind } = known.filesystem;
   const label = `Delete ${KIND_NAMES[kind]}`;
-  let featureLevel;
-  get("/status").then((status) => (featureLevel = status.feature_level), () => {});
   Object.assign(byId("delete"), { hidden: false, title: label, ariaLabel: label });
   byId("delete").addEventListener("click", async () => {
     const typed = labelOf(known.filesystem);
     const isDeleted = await confirmAction({
       title: `${label} ${typed}?`,
-      text: deletionWarning(featureLevel),
+      text: deletionWarning(),
       label: "Delete",
       typed,
       action: () => api("DELETE", `/filesystems/${id}`, { timeoutMs: WRITE_TIMEOUT_MS }),

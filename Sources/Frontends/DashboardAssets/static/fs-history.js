@@ -88,7 +88,7 @@ function showMore() {
 async function loadVersions(signal, draw) {
   // One more shows whether there are older versions, and is the predecessor of the last row.
   const { versions } = await reading(signal, (perform) => perform("history", { limit: limit + 1 }));
-  if (versions[0].version === 0 && !versions[0].tags?.length) {
+  if (versions[0].version === 0 && versions[0].tags.length === 0) {
     return draw(emptyState("history", "No commits yet", "Each commit creates a version that you can browse, compare and roll back to."));
   }
   const release = await readTags(signal);

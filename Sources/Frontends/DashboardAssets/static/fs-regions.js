@@ -81,7 +81,7 @@ async function warm(path, signal) {
       step = await api("POST", route(`warm${toUrl(path)}`), { query: { cursor: step?.next_cursor }, signal, timeoutMs: WARM_STEP_TIMEOUT_MS });
       files += step.files;
       bytes += step.bytes;
-      links += step.broken_links ?? 0;
+      links += step.broken_links;
     } while (step.next_cursor);
   } catch (error) {
     return signal.aborted ? show(`Stopped after ${done()}.`) : update(byId("warm-status"), errorNotice("Cannot warm the cache", error));

@@ -15,19 +15,9 @@ const route = (rest) => `/filesystems/${known.filesystem.id}/${rest}`;
 const author = ({ token, client }) => [client, token].filter(Boolean).join(", ");
 const change = (method, path, json) => api(method, route(path), { json, query: { client: "dashboard" }, timeoutMs: READ_TIMEOUT_MS });
 
-/** Resolves to `fallback` if a node of an older version lacks the route, as during an upgrade. */
-const read = (path, signal, fallback) =>
-  api("GET", route(path), { query: { stale: true }, signal, timeoutMs: READ_TIMEOUT_MS }).catch((error) => {
-    if (error.code === "not_found" || error.code === "not_supported") return fallback;
-    throw error;
-  });
-
 export async function readTags(signal) {
-  const [{ tags }, { moves }, followers] = await Promise.all([
-    read("tags", signal, { tags: [] }),
-    read("tag-history", signal, { moves: [] }),
-    read("followers", signal, { followers: [], unknown_regions: [] }),
-  ]);
+  const read = (path) => api("GET", route(path), { query: { stale: true }, signal, timeoutMs: READ_TIMEOUT_MS });
+  const [{ tags }, { moves }, followers] = await Promise.all([read("tags"), read("tag-history"), read("followers")]);
   return { tags, moves, ...followers };
 }
 

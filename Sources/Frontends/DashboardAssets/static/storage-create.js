@@ -74,12 +74,6 @@ form.addEventListener("submit", async (event) => {
   setBusy(true);
   try {
     const created = await api("POST", "/filesystems", { json, headers: { "idempotency-key": idempotencyKey }, timeoutMs });
-    // Behind a load balancer, an older node may have ignored the regions.
-    if (regions && !created.replicate_to) {
-      await api("DELETE", `/filesystems/${created.id}`, { timeoutMs });
-      edited();
-      throw new Error("The node's version cannot restrict regions; upgrade the cluster.");
-    }
     // Closing the dialog does not cancel a request that is in flight.
     if (dialog.open) location.assign(pageOf(created));
     else toast(`Created ${created.name}`);

@@ -21,8 +21,8 @@ const COLUMNS = {
 /** The ids of the file systems whose undelete is in flight. */
 const pending = new Set();
 
-/** Resolves to `{filesystems}`, and never rejects: a failure is in `error`. A node of an older version has no trash. */
-export const readTrash = () => api("GET", "/trash").catch((error) => ({ filesystems: [], error: error.code !== "not_found" && error }));
+/** Resolves to `{filesystems}`, and never rejects: a failure is in `error`. */
+export const readTrash = () => api("GET", "/trash").catch((error) => ({ filesystems: [], error }));
 
 async function undeleteAs({ id }, name) {
   const restored = await api("POST", `/trash/${id}/undelete`, { json: { name }, timeoutMs: UNDELETE_TIMEOUT_MS });

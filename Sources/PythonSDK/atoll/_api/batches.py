@@ -73,7 +73,7 @@ class BatchedUpload:
         """After a failure it may be called again, and skips the files that it has finished."""
         _threads.run_parallel(self._confirm, list(self._unconfirmed), min(_COMPARISONS_IN_FLIGHT, len(self._unconfirmed)))
         self._refuse_links(session)
-        if not self._suits_batches or not session.perform("session_status").get("accepts_batches"):
+        if not self._suits_batches:
             return
         pending = self.remaining
         stored = self._stored(session, [path for path in pending if self._is_comparable(self._sources[path])])

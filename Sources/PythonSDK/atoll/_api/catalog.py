@@ -8,7 +8,7 @@ from dataclasses import dataclass, field
 from datetime import datetime
 from typing import Literal, TypeAlias
 
-from ..exception import ExecutionError, InvalidError, NotFoundError
+from ..exception import InvalidError, NotFoundError
 from . import decode, errors, outcomes
 from .transport import JSON, Request, Transport
 
@@ -89,19 +89,7 @@ def create(transport: Transport, kind: Kind, fields: JSON) -> Record:
         # Otherwise it would live wherever the request has failed over to.
         body.setdefault("region", region)
     subject = f"create {CLASS_NAMES[kind]} {fields['name']!r}" if "name" in fields else f"create an ephemeral {CLASS_NAMES[kind]}"
-    return confirm_regions(
-        transport, fields, transport.call(Request("POST", "/filesystems", subject, json=body, headers=idempotency_key()))
-    )
-
-
-def confirm_regions(transport: Transport, fields: JSON, report: JSON) -> Record:
-    """An older node may ignore the regions of a new volume, which would then be stored everywhere."""
-    record = Record.decode(report)
-    if (fields.get("replicate_to") or fields.get("on_demand")) and not (record.replicate_to or record.on_demand):
-        if report.get("created"):
-            delete(transport, record)
-        raise ExecutionError(f"cannot create {record.label}: the node's version cannot restrict regions; upgrade the cluster")
-    return record
+    return Record.decode(transport.call(Request("POST", "/filesystems", subject, json=body, headers=idempotency_key())))
 
 
 def listing(transport: Transport, kind: Kind | None, environment: str, created_before_ns: int | None = None) -> Iterator[Record]:
@@ -110,7 +98,7 @@ def listing(transport: Transport, kind: Kind | None, environment: str, created_b
     while True:
         page = transport.call(Request("GET", "/filesystems", "list file systems", query=query))
         yield from (Record.decode(value) for value in page["filesystems"] if value["name"] is not None)
-        if not page.get("next_cursor"):
+        if not page["next_cursor"]:
             return
         query = {**query, "cursor": page["next_cursor"], "fresh": None}
 

@@ -73,13 +73,13 @@ def receipt(value: JSON) -> Receipt:
 
 def version(value: JSON) -> Version:
     message = _REQUEST_MARKER.sub("", value["message"])
-    tags = tuple(value.get("tags", ()))
+    tags = tuple(value["tags"])
     return Version(value["version"], moment(value["time_ns"]), value["region"], message, value["digest"], value["changes"], tags)
 
 
 def snapshot(value: JSON) -> Snapshot:
     created = moment(value["created_at_ns"])
-    expires = None if value.get("expires_at_ns") is None else moment(value["expires_at_ns"])
+    expires = None if value["expires_at_ns"] is None else moment(value["expires_at_ns"])
     return Snapshot(
         value["name"], value["version"], created, value["created_by"], value["scheduled"], value["files"], value["bytes"], expires
     )

@@ -194,8 +194,7 @@ class Files:
         fields = {"kind": self.record.kind, "name": name, "environment": environment, "version": self.version, **regions}
         body = {key: value for key, value in fields.items() if value is not None}
         request = Request("POST", f"/filesystems/{self.record.id}/clones", f"clone {self.record.label} as {name!r}", json=body, timeout=600)
-        report = self._retrying(lambda node: self.transport.send(node, request), is_safe=False)
-        return catalog.confirm_regions(self.transport, regions, report)
+        return catalog.Record.decode(self._retrying(lambda node: self.transport.send(node, request), is_safe=False))
 
     def change(self, action: Callable[[Session], object], *, is_idempotent: bool = False, is_large: bool = False) -> Receipt | None:
         """Run `action` in a session. On a volume it is one commit, made exactly once, with the longest timeout if it `is_large`.

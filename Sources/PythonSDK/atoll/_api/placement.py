@@ -34,7 +34,7 @@ def warm(transport: Transport, record: catalog.Record, path: str, version: int |
     with Progress(path, None, callback) as progress, progress.file(path, None) as reach:
         while True:
             step = transport.call(Request("POST", url, subject, path, {"version": version, "cursor": cursor}, timeout=_WARM_STEP_TIMEOUT_S))
-            files, size, links = files + step["files"], size + step["bytes"], links + step.get("broken_links", 0)
+            files, size, links = files + step["files"], size + step["bytes"], links + step["broken_links"]
             reach(size)
             if not (cursor := step["next_cursor"]):
                 break

@@ -36,7 +36,6 @@ _VERBS = {
     "rename": "rename a path in",
     "resolve_conflict": "resolve a conflict of",
     "rollback": "roll back",
-    "session_status": "open",
     "set_attributes": "change a file's attributes in",
     "stat": "look up a path in",
 }
@@ -141,12 +140,12 @@ def open_session(
 ) -> Iterator[Session]:
     """A network file system refuses all further changes of the session `succeeds`, including those in flight."""
     options: JSON = {"read_only": read_only, "user_id": os.geteuid(), "group_id": os.getegid(), "idle_limit_ms": _IDLE_LIMIT_MS}
-    if succeeds and "atoll-node" in succeeds.headers:
+    if succeeds:
         options |= {"succeeds_node": int(succeeds.headers["atoll-node"]), "succeeds_session": succeeds.id}
     options["attribute_cache_ms"] = 0
     url = f"/filesystems/{record.id}/sessions"
     opened = transport.send(address, Request("POST", url, f"open {record.label}", json=options, headers=CANCEL_ON_STALL))
-    headers = {"atoll-node": str(opened["node"])} if "node" in opened else {}
+    headers = {"atoll-node": str(opened["node"])}
     if is_repeatable:
         headers |= CANCEL_ON_STALL
     try:

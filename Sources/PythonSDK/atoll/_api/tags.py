@@ -12,7 +12,6 @@ from ..records import TagMove
 from . import catalog, decode, outcomes, snapshots
 from .transport import JSON, Request, Transport
 
-_HISTORY_FEATURE_LEVEL = 15
 # A node keeps 160 bytes of `client`, which must include the suffix.
 _CLIENT_BYTES = 128
 _SUFFIX = re.compile(r"#[0-9a-f]{16}$")
@@ -68,13 +67,6 @@ def _change(transport: Transport, record: catalog.Record, name: str, request: Re
 
     def check(attempt: outcomes.Attempt) -> JSON | None:
         nonlocal request
-        if transport.call(Request("GET", "/status", request.subject)).get("feature_level", 0) < _HISTORY_FEATURE_LEVEL:
-            wanted = None if request.json is None else request.json.get("version", -1)
-            if listing(transport, record, stale=False).get(name) == wanted:
-                return {"version": wanted}
-            if attempt.is_lost:
-                raise attempt.unknown("the cluster keeps no tag history")
-            return None
         moves = _moves(transport, record, name)
         if own := next((row for row in moves if row["client"] == client), None):
             return {"version": own["to"]}
