@@ -34,8 +34,8 @@ class Nodes(Namespace):
         secret = self.kubectl("create", "secret", "generic", "atoll", f"--from-file={self.secret}", "--dry-run=client", "--output=json")
         self.kubectl("apply", "--filename=-", input=secret.stdout)
 
-    def upgrade(self, values, *options, chart=CHARTS / "atoll"):
-        self.helm("upgrade", "atoll", chart, "--reuse-values", *options, values=values)
+    def upgrade(self, values, *options):
+        self.helm("upgrade", "atoll", CHARTS / "atoll", "--reset-then-reuse-values", *options, values=values)
 
     def pods(self):
         return self.containers("--selector=app.kubernetes.io/name=atoll")
@@ -62,7 +62,7 @@ class Driver(Namespace):
         self.helm("install", "atoll-csi", CHARTS / "atoll-csi", "--wait", f"--set-file=ca={nodes.authority}/ca.pem", values=values)
 
     def upgrade(self, values):
-        self.helm("upgrade", "atoll-csi", CHARTS / "atoll-csi", "--reuse-values", values=values)
+        self.helm("upgrade", "atoll-csi", CHARTS / "atoll-csi", "--reset-then-reuse-values", values=values)
         for component in ("driver", "mounter"):
             self.wait_for_rollout(f"daemonset/atoll-csi-{component}")
 

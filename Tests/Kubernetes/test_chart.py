@@ -6,7 +6,7 @@ import re
 import pytest
 
 from kube import ROOT, run, wait_for
-from releases import NEXT_IMAGE, Nodes
+from releases import IMAGE, NEXT_IMAGE, Nodes
 
 #: A commit with chart 0.1.0.
 FIRST_CHART = "5056ff53"
@@ -32,22 +32,21 @@ def wait_until_update_halts(nodes):
     wait_for(lambda: nodes.logs(UPDATER).endswith("1 of 3 pods are up to date, and 2 available\n"))
 
 
-def test_upgrade_stops_no_second_pod(tmp_path, first_chart):
+def test_cold_upgrade_keeps_the_data_and_a_rolling_one_stops_no_second_pod(tmp_path, first_chart):
     nodes = Nodes("upgraded", tmp_path, first_chart)
     nodes.cli("volume", "create", "data")
     nodes.cli("volume", "put", "data", "-", "/before", input="before")
+
+    nodes.kubectl("delete", "statefulset", "atoll", "--cascade=foreground")
+    assert not nodes.get("pods")["items"]
+    nodes.upgrade({"image": IMAGE})
+    nodes.wait_for_rollout(UPDATER)
+
     take_down(nodes, "atoll-0")
-
-    # The control: with the first chart's RollingUpdate, Kubernetes stops the other pods.
-    before = nodes.pods()
-    nodes.upgrade({"podAnnotations": {"changed": "yes"}}, chart=first_chart)
-    nodes.wait("statefulset/atoll", "jsonpath={.status.updatedReplicas}=3")
-    assert not nodes.pods()["atoll-0"] and nodes.pods()["atoll-2"] != before["atoll-2"]
-
+    wait_for(lambda: "atoll-0" in nodes.pods())
     before = nodes.pods()
     nodes.upgrade({"image": NEXT_IMAGE})
     wait_until_update_halts(nodes)
-    assert "evicted atoll-0" in nodes.logs(UPDATER)
     nodes.kubectl("delete", "pod", "atoll-0")
     nodes.cli("volume", "put", "data", "-", "/during", input="during")
     wait_until_update_halts(nodes)
@@ -58,11 +57,6 @@ def test_upgrade_stops_no_second_pod(tmp_path, first_chart):
     assert all(containers != before[pod] for pod, containers in nodes.pods().items())
     assert [nodes.read("data", path) for path in ["/before", "/during"]] == ["before", "during"]
 
-    take_down(nodes, "atoll-0")
-    # The first chart has no updater, so a rollback must restore its strategy.
-    nodes.helm("rollback", "atoll")
-    assert nodes.get("statefulset/atoll")["spec"]["updateStrategy"]["type"] == "RollingUpdate"
-    nodes.upgrade({"image": NEXT_IMAGE})
     nodes.helm("uninstall", "atoll")
     wait_for(lambda: not nodes.get("pods,jobs,roles")["items"])
 

@@ -62,17 +62,12 @@ securityContext:
 
 {{/* The Secrets that the controller may read, as a JSON array. Without any, there is no controller. */}}
 {{- define "atoll-csi.claimSecrets" -}}
-{{ prepend ((.Values.claims).previousSecrets | default list) (.Values.claims).secret | compact | uniq | toJson }}
-{{- end }}
-
-{{/* Not empty if mounts outlive their mounter. The value is missing after `helm upgrade --reuse-values` from chart 0.1.0. */}}
-{{- define "atoll-csi.keepMounts" -}}
-{{ if ne (toString .Values.keepMounts) "false" }}true{{ end }}
+{{ prepend (.Values.claims.previousSecrets | default list) .Values.claims.secret | compact | uniq | toJson }}
 {{- end }}
 
 {{/* An update replaces the mounters by itself only if each running one keeps its mounts. */}}
 {{- define "atoll-csi.mounterUpdates" -}}
-{{- $strategy := ternary "RollingUpdate" "OnDelete" (not (empty (include "atoll-csi.keepMounts" .))) }}
+{{- $strategy := ternary "RollingUpdate" "OnDelete" .Values.keepMounts }}
 {{- range (lookup "v1" "Pod" .Release.Namespace "").items }}
   {{- $labels := .metadata.labels | default dict }}
   {{- if and (eq (get $labels "app.kubernetes.io/instance") $.Release.Name) (eq (get $labels "app.kubernetes.io/component") "mounter") }}

@@ -50,7 +50,7 @@ spec:
             - {name: socket, mountPath: /csi}
         {{- range $sidecar := list "provisioner" "resizer" }}
         - name: {{ $sidecar }}
-          image: {{ get ($.Values.claims.images | default dict) $sidecar | required "set claims.images; upgrade with --reset-then-reuse-values" | quote }}
+          image: {{ get $.Values.claims.images $sidecar | required "set claims.images" | quote }}
           imagePullPolicy: {{ $.Values.image.pullPolicy }}
           args:
             - --csi-address=/csi/csi.sock

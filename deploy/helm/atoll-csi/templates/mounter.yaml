@@ -1,4 +1,3 @@
-{{- $keeps := include "atoll-csi.keepMounts" . }}
 # Starts and supervises the mount processes.
 apiVersion: apps/v1
 kind: DaemonSet
@@ -23,7 +22,7 @@ spec:
       automountServiceAccountToken: false
       # FUSE reports a caller's process id only if the mount's PID namespace contains the caller.
       hostPID: true
-      {{- if $keeps }}
+      {{- if .Values.keepMounts }}
       # The network of a pod ends with it.
       hostNetwork: true
       dnsPolicy: ClusterFirstWithHostNet
@@ -38,7 +37,7 @@ spec:
             - mounter
             - --socket=/run/atoll-csi/mounter.sock
             - --state-dir=/var/lib/atoll-csi
-            {{- if $keeps }}
+            {{- if .Values.keepMounts }}
             - --keep-mounts
             - --cgroups=/run/cgroups
             {{- end }}
@@ -59,7 +58,7 @@ spec:
             - {name: mounter-socket, mountPath: /run/atoll-csi}
             - {name: pods, mountPath: {{ .Values.kubeletDir }}/pods, mountPropagation: Bidirectional}
             - {name: state, mountPath: /var/lib/atoll-csi}
-            {{- if $keeps }}
+            {{- if .Values.keepMounts }}
             - {name: cgroups, mountPath: /run/cgroups}
             {{- end }}
             {{- if .Values.cache.enabled }}
@@ -69,7 +68,7 @@ spec:
         {{- include "atoll-csi.mounterSocket" . | nindent 8 }}
         - name: pods
           hostPath: {path: {{ .Values.kubeletDir }}/pods, type: Directory}
-        {{- if $keeps }}
+        {{- if .Values.keepMounts }}
         - name: cgroups
           hostPath: {path: /sys/fs/cgroup, type: Directory}
         {{- end }}

@@ -1,4 +1,4 @@
-{{- if (.Values.claims).secret }}
+{{- if .Values.claims.secret }}
 {{- range $name, $class := .Values.claims.classes }}
 ---
 apiVersion: storage.k8s.io/v1

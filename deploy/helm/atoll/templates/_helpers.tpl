@@ -64,16 +64,11 @@ nodeSelector: {{- toYaml .Values.nodeSelector | nindent 2 }}
 tolerations: {{- toYaml .Values.tolerations | nindent 2 }}
 {{- end }}
 
-{{/* Not empty if pods look up their zone. The value is missing after `helm upgrade --reuse-values` from chart 0.1.0. */}}
-{{- define "atoll.zoneLookup" -}}
-{{ if ne (toString .Values.zoneLookup) "false" }}true{{ end }}
-{{- end }}
-
 {{/* The ServiceAccount of the nodes' pods. Empty if they use the namespace's default one. */}}
 {{- define "atoll.serviceAccount" -}}
 {{- if (.Values.serviceAccount).name }}
   {{- .Values.serviceAccount.name }}
-{{- else if or (include "atoll.zoneLookup" .) (.Values.serviceAccount).annotations }}
+{{- else if or .Values.zoneLookup (.Values.serviceAccount).annotations }}
   {{- .Release.Name }}-nodes
 {{- end }}
 {{- end }}

@@ -53,7 +53,7 @@ spec:
         - name: copy-secrets
           command: [/bin/sh, /etc/atoll/copy-secrets.sh, $(POD_NAME)]
           {{- include "atoll.secretsContainer" . | nindent 10 }}
-        {{- if include "atoll.zoneLookup" . }}
+        {{- if .Values.zoneLookup }}
         - name: find-zone
           command: [/bin/sh, /etc/atoll/find-zone.sh, $(MACHINE), /run/atoll/zone]
           {{- include "atoll.scriptContainer" . | nindent 10 }}
@@ -71,7 +71,7 @@ spec:
         {{- end }}
       containers:
         - name: node
-          {{- if include "atoll.zoneLookup" . }}
+          {{- if .Values.zoneLookup }}
           command: [/bin/sh, -ec, 'read -r ATOLL_ZONE </run/atoll/zone; export ATOLL_ZONE; exec atoll "$@"', sh]
           {{- end }}
           args: [node, --config, /etc/atoll/$(POD_NAME).yaml]
@@ -133,7 +133,7 @@ spec:
             defaultMode: 288
         - name: credentials
           emptyDir: {medium: Memory, sizeLimit: 1Mi}
-        {{- if include "atoll.zoneLookup" . }}
+        {{- if .Values.zoneLookup }}
         - name: service-account
           projected:
             sources:

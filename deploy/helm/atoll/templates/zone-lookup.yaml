@@ -1,4 +1,4 @@
-{{- if include "atoll.zoneLookup" . }}
+{{- if .Values.zoneLookup }}
 {{- $role := printf "atoll:%s:%s:zone" .Release.Namespace .Release.Name }}
 # Only the container find-zone receives a token for the Kubernetes API.
 apiVersion: rbac.authorization.k8s.io/v1
