@@ -324,6 +324,7 @@ def test_a_wrong_new_token_does_not_prevent_a_repair(kubelet, volume):
     assert files_in(pod.path) == volume.published() == {"file": b"synced"}
 
 
+@pytest.mark.long
 def test_mounts_outlive_a_mounter_that_keeps_them(cluster, balancer, volume):
     with Kubelet(cluster, balancer.address, mounter_options=["--keep-mounts"]) as kubelet:
         pod = kubelet.publish(volume.name, commitEvery=0)

@@ -15,6 +15,7 @@ from recoveries import conflicts, write_synced
 pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="the CSI mounter needs root")
 
 
+@pytest.mark.long
 def test_the_new_pod_takes_over_and_a_repair_does_not_take_the_volume_back(cluster, nodes, volume):
     address = nodes[LOCAL_NODE].address
     with Kubelet(cluster, address) as lost, Kubelet(cluster, address) as other:

@@ -70,6 +70,7 @@ def test_every_write_that_succeeded_is_in_the_volume(share):
     assert again.returncode == 0 and "already finished" in again.stdout, again
 
 
+@pytest.mark.long
 def test_the_volume_has_the_whole_tree_and_the_quota(create, tmp_path):
     share = create("nfs", "--quota-files", 500)
     point = share.mount()
@@ -106,6 +107,7 @@ def test_the_volume_has_the_whole_tree_and_the_quota(create, tmp_path):
 
 
 @pytest.mark.parametrize("restarts", [False, True], ids=["steady", "failover"])
+@pytest.mark.long
 def test_an_open_file_is_waited_for_and_named(share, faults, restarts):
     point = share.mount()
     with subprocess.Popen(
@@ -157,6 +159,7 @@ def test_force_fails_the_writes_that_are_not_synced(share):
         assert b"Read-only file system" in writer.communicate(b"\n")[1]
 
 
+@pytest.mark.long
 def test_a_revert_keeps_the_commits_of_the_volume_and_a_second_cutover_takes_later_writes(share):
     point = share.mount()
     (point / "first").write_text("1")
@@ -224,6 +227,7 @@ def test_the_clone_waits_for_a_region_that_it_needs(share, faults):
 
 
 @pytest.mark.parametrize("round", range(count(quick=1, long=6)))
+@pytest.mark.long
 def test_a_killed_cutover_resumes(share, faults, round):
     """Each run is killed when it has made the next step visible. In odd rounds, a node also restarts then."""
     content = random.randbytes(count(quick=4, long=32) * MIB)

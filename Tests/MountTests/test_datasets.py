@@ -34,6 +34,7 @@ def read_in_pieces(path, piece):
 
 
 @pytest.mark.parametrize("loses_node", [False, True])
+@pytest.mark.long
 def test_files_of_every_size_survive_a_burst(volume, faults, loses_node):
     point = volume.mount(*MANUAL)
     files = samples(SIZES * 12)
@@ -97,6 +98,7 @@ def test_the_kernel_answers_for_a_pinned_version(volume):
 
 
 @pytest.mark.parametrize("loses_node", [False, True])
+@pytest.mark.long
 def test_a_pinned_mount_serves_more_readers_than_it_keeps_open(volume, faults, loses_node):
     files = samples([600 * KIB] * 20 + [70 * KIB] * 280 + [8 << 20])
     point = volume.mount("--at", volume.put(files))

@@ -92,6 +92,7 @@ def test_several_nodes_serve_the_content_directly(region, stored, files):
     assert sum(count > 0 for count in served.values()) >= 3, served
 
 
+@pytest.mark.long
 def test_direct_reads_resume_after_the_gossip_key_is_rotated(region, stored):
     reader = Reader(region, stored)
     assert differing(reader.point, shuffled(DATASET)) == []
@@ -150,6 +151,7 @@ def uncached(path):
 
 
 @pytest.mark.parametrize("length", [300_000, 3 * MIB])
+@pytest.mark.long
 def test_changed_files_are_read_as_changed(region, length):
     volume, original = region.create(), random.randbytes(length)
     volume.put({"file": original})
@@ -165,6 +167,7 @@ def test_changed_files_are_read_as_changed(region, length):
     assert sum(reader.served().values()) >= 3 * length
 
 
+@pytest.mark.long
 def test_a_descriptor_keeps_its_content_across_a_reload(region):
     volume, old, new = region.create(), MODEL["model/0"], MODEL["model/1"]
     volume.put({"begun": old, "unread": old})
@@ -178,6 +181,7 @@ def test_a_descriptor_keeps_its_content_across_a_reload(region):
     assert sum(reader.served().values()) >= 2 * len(old)
 
 
+@pytest.mark.long
 def test_a_sparse_file_with_more_extents_than_one_layout(region):
     volume, content = region.create(), bytearray(20 * MIB)
     writer = Reader(region, volume, *MANUAL)
@@ -193,6 +197,7 @@ def test_a_sparse_file_with_more_extents_than_one_layout(region):
 
 
 @pytest.mark.parametrize("ending", ["revocation", "deletion"])
+@pytest.mark.long
 def test_an_open_file_becomes_unreadable(region, tmp_path, ending):
     # One layout covers all parts, so the mount needs nothing more from its session. They are too far apart for readahead.
     volume, parts = region.create(), {number * 64 * MIB: random.randbytes(8192) for number in range(200)}
@@ -228,6 +233,7 @@ def test_an_open_file_becomes_unreadable(region, tmp_path, ending):
             time.sleep(0.25)
 
 
+@pytest.mark.long
 def test_reads_finish_while_a_node_is_drained(region, stored):
     reader, drained = Reader(region, stored), []
 
@@ -247,6 +253,7 @@ def test_reads_finish_while_a_node_is_drained(region, stored):
 
 
 @pytest.mark.parametrize("fault", [signal.SIGKILL, signal.SIGSTOP], ids=["killed", "frozen"])
+@pytest.mark.long
 def test_reads_finish_without_a_holder(region, stored, fault):
     reader, victims = Reader(region, stored), []
 
@@ -283,6 +290,7 @@ def test_a_corrupt_copy_is_never_returned(region):
     assert region.metric(victim, 'atoll_direct_reads_total{status="missing"}') > 0
 
 
+@pytest.mark.long
 def test_a_mount_over_https_reads_directly_and_only_over_https(region, stored):
     region.add_https()
     addresses = {node: region.process(node)["endpoints"]["https"] for node in region.nodes}

@@ -161,6 +161,7 @@ def test_unmount_reports_unsynced_changes_that_were_lost_with_the_node(cluster, 
         assert result.returncode == 1 and "lost" in message(result, point), result
 
 
+@pytest.mark.long
 def test_doctor_names_a_journal_until_it_is_published(cluster, volume):
     def diagnosis():
         result = cluster.cli("doctor", check=False)
@@ -388,6 +389,7 @@ def test_unmount_does_not_wait_for_an_ended_mount_that_had_its_device_number(clu
     assert volume.published() == expected
 
 
+@pytest.mark.long
 def test_unmount_lets_a_mount_that_had_a_sigterm_finish(cluster, volume, faults, records):
     point, process = volume.mount_in_foreground(*MANUAL)
     expected = CHANGES["small"](point)

@@ -75,6 +75,7 @@ def test_a_failover_keeps_unflushed_writes(filesystem, faults):
     assert filesystem.published() == {"log": b"synced unflushed later"}
 
 
+@pytest.mark.long
 def test_a_failover_keeps_changes_that_follow_a_copy_into_an_open_file(volume, faults):
     config = random.randbytes(24_000)
     volume.put({"config": config})
@@ -176,6 +177,7 @@ def test_changes_fail_until_a_loss_is_reported(volume, faults):
     assert files_in(point) == volume.published() == {"kept": b"kept", "after": b"after"}
 
 
+@pytest.mark.long
 def test_a_reader_of_lost_changes_never_gets_other_content(volume, faults):
     sizes = {"small": 20_000, "large": MIB}
     volume.put({name: b"c" * size for name, size in sizes.items()})

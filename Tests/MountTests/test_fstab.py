@@ -125,6 +125,7 @@ def test_only_an_unreachable_cluster_is_retried(machine, volume, faults):
 
 
 @pytest.mark.parametrize("unmount", ["umount", "ATOLL_MOUNT_RECORDS=$PWD/cron umount", "ATOLL_MOUNT_RECORDS=$PWD/cron atoll unmount"])
+@pytest.mark.long
 def test_unmounting_waits_for_the_commit(machine, volume, faults, tmp_path, unmount):
     content = random.randbytes(MIB)
     (tmp_path / "file").write_bytes(content)
@@ -158,6 +159,7 @@ def test_umount_does_not_wait_for_a_dead_node_without_changes(machine, filesyste
     machine.sh("findmnt point", status=1)
 
 
+@pytest.mark.long
 def test_of_two_mounts_that_have_waited_only_one_succeeds(cluster, nodes, machine, volume, faults):
     options = f"endpoint={nodes[LOCAL_NODE].address},token-file={cluster.directory}/admin-token,retry=2"
     faults.kill_node()

@@ -53,8 +53,8 @@ def test_sqlite_works_at_the_top_of_a_mount(cluster, volume, faults, tmp_path):
         assert database.execute("select count(*) from t").fetchall() == [(2,)]
 
 
-@pytest.mark.quick_cases(1)
 @pytest.mark.parametrize("command", ["sync", "commit"])
+@pytest.mark.long
 def test_a_waiting_commit_does_not_block_other_writers(cluster, volume, faults, command):
     point = volume.mount(*MANUAL)
     (point / "logs").mkdir()

@@ -45,8 +45,8 @@ def following(path, output):
             tail.terminate()
 
 
-@pytest.mark.quick_cases(1)
 @pytest.mark.parametrize("access", [os.O_WRONLY, os.O_RDWR], ids=["write-only", "read-write"])
+@pytest.mark.long
 def test_followers_read_what_two_hosts_append_in_turns(create, tmp_path, access):
     share = create("nfs")
     points = [share.mount(region=HOME) for _ in range(2)]

@@ -98,7 +98,7 @@ def test_a_mount_keeps_its_session(clients, filesystem):
     assert "no longer serves" not in log.read_text()
 
 
-@pytest.mark.long(mode="tcp")
+@pytest.mark.long
 def test_a_mount_survives_the_loss_of_each_node(cluster, nodes, clients, filesystem):
     point, _, log = mount(clients, filesystem)
     with open(point / "log", "ab", buffering=0) as file:

@@ -27,6 +27,7 @@ def await_attempts(volume):
         wait_for(shows(witness / "tick", content))
 
 
+@pytest.mark.long
 def test_only_a_mount_with_the_option_and_nothing_staged_reloads(volume):
     volume.put({"config": b"old"})
     plain, idle, staging = volume.mount(), volume.mount(*RELOADING), volume.mount(*RELOADING, *MANUAL)
@@ -43,6 +44,7 @@ def test_only_a_mount_with_the_option_and_nothing_staged_reloads(volume):
     wait_for(shows(idle / "staged", b"staged"))
 
 
+@pytest.mark.long
 def test_a_mount_that_never_stops_writing_reloads(volume):
     point, numbers = volume.mount(*RELOADING, *EVERY_SECOND), itertools.count()
 
@@ -63,6 +65,7 @@ def test_a_mount_that_never_stops_writing_reloads(volume):
     assert not conflicts(volume)
 
 
+@pytest.mark.long
 def test_open_files_go_on_across_reloads(volume):
     point = volume.mount(*RELOADING, *EVERY_SECOND)
     with open(point / "log", "w+b", 0) as log, tempfile.TemporaryFile(dir=point, buffering=0) as removed:
@@ -77,7 +80,7 @@ def test_open_files_go_on_across_reloads(volume):
 
 
 @pytest.mark.parametrize("change", ["replace", "remove"])
-@pytest.mark.long(change=["remove"])
+@pytest.mark.long
 def test_a_changed_file_that_is_open_for_writing_holds_the_reload_back(volume, change, capfd):
     volume.put({"db": b"old"})
     point, _ = volume.mount_in_foreground(*RELOADING)
@@ -106,6 +109,7 @@ def test_a_mount_whose_changes_were_set_aside_stays_fenced(cluster, volume, capf
     assert refusal.value.errno == errno.EROFS
 
 
+@pytest.mark.long
 def test_a_new_log_that_stays_empty_does_not_prevent_a_reload(volume):
     point = volume.mount(*RELOADING, *EVERY_SECOND)
     with open(point / "log", "ab"):

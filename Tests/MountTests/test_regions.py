@@ -86,6 +86,7 @@ def test_a_warmed_region_reads_while_it_is_isolated(cluster, on_demand, faults):
 
 
 @pytest.mark.parametrize("path", ["set", "set/weights"])
+@pytest.mark.long
 def test_warming_continues_within_its_first_file(on_demand, faults, path):
     volume, local, size = on_demand, on_demand.nodes[LOCAL_NODE], 160 * MIB
     version = volume.put({"set/weights": os.urandom(size)})

@@ -125,6 +125,7 @@ def test_opens_find_the_newest_file_while_its_directory_is_listed(hosts, keeps_o
         wait_for(lambda: newest >= scaled(quick=60, long=600) or any(thread.done() for thread in threads), timeout=600)
 
 
+@pytest.mark.long
 def test_a_read_only_sqlite_reader_finds_each_commit_in_the_log(hosts):
     def commit(statements):
         script = "import os, sqlite3, sys; database = sqlite3.connect(sys.argv[1]); database.executescript(sys.argv[2]); os._exit(0)"
@@ -143,6 +144,7 @@ def test_a_read_only_sqlite_reader_finds_each_commit_in_the_log(hosts):
             commit("insert into t values(1)")
 
 
+@pytest.mark.long
 def test_an_open_that_follows_a_failed_one_is_verified(hosts):
     """An open may fail if the name changes twice during the call. It must never return a file that was renamed before it."""
     first, second = hosts

@@ -29,8 +29,8 @@ def mount_and_recover(volume, *, before_last_change=False):
     return second
 
 
-@pytest.mark.quick_cases(1)
 @pytest.mark.parametrize("path", ["app/data", "app/log", "app/new"])
+@pytest.mark.long
 def test_a_commit_to_the_same_directory_withdraws_them(cluster, volume, path):
     successor = mount_and_recover(volume)
     commit_file(volume, successor, path)

@@ -10,6 +10,7 @@ from mounts import LOCAL, LOCAL_NODE, MANUAL, assert_read_only, assert_refused, 
 from tiers import count
 
 
+@pytest.mark.long
 def test_a_tag_is_created_moved_and_deleted(cluster, volume):
     first, second = (volume.put({"file": content}) for content in (b"1", b"2"))
     tag = functools.partial(cluster.cli, "volume", "tag", volume.name)
@@ -120,6 +121,7 @@ def test_the_api_takes_a_tag_for_a_version(nodes, volume):
     assert api("GET", f"{volume.url}/files/file", session=session).content == b"old"
 
 
+@pytest.mark.long
 def test_commands_take_a_tag_for_a_version(cluster, volume, tmp_path):
     name, old = volume.name, {"sub/file": b"old"}
     volume.tag("prod", volume.put(old))

@@ -87,6 +87,7 @@ def test_recovery_sets_aside_what_is_older_than_its_directory(cluster, volume, f
 
 
 @pytest.mark.parametrize("choice", ["--apply", "--resolve"])
+@pytest.mark.long
 def test_doctor_names_them_until_they_are_applied_or_discarded(cluster, volume, choice):
     def is_named():
         return f"conflicts{volume.name}`" in "".join(cluster.cli("doctor", check=False).stdout.split())
@@ -109,6 +110,7 @@ def test_recovery_beside_newer_work_shows_both(cluster, volume):
     assert conflicts(volume) == []
 
 
+@pytest.mark.long
 def test_recovered_changes_that_are_overtaken_before_their_commit_are_set_aside(cluster, volume):
     point = volume.mount(*MANUAL, point=crashed(volume, *MANUAL))
     assert files_in(point) == OLD
@@ -133,7 +135,7 @@ def test_a_cut_off_region_does_not_show_changes_that_may_be_outdated(cluster, vo
 
 
 @pytest.mark.parametrize("mode", ["wal", "delete", "truncate", "persist"])
-@pytest.mark.long(mode=["delete", "truncate", "persist"])
+@pytest.mark.long
 def test_sqlite_keeps_the_rows_of_its_second_host(cluster, volume, mode):
     def connect(point):
         database = sqlite3.connect(point / "app/db", isolation_level=None)
@@ -164,6 +166,7 @@ def test_sqlite_keeps_the_rows_of_its_second_host(cluster, volume, mode):
     assert len(conflicts(volume)) == 1
 
 
+@pytest.mark.long
 def test_an_exclusive_mount_refuses_other_writers_by_name(cluster, volume, tmp_path):
     version = volume.put(COMMITTED)
     earlier = volume.mount(*MANUAL, region=HOME)
@@ -197,6 +200,7 @@ def test_the_options_are_not_ignored(cluster, tmp_path, arguments):
     assert_refused(cluster.cli("mount", *arguments, tmp_path, check=False), "--exclusive")
 
 
+@pytest.mark.long
 def test_an_exclusive_mount_keeps_writing_after_a_failover(cluster, volume, faults):
     point, _ = with_old_change(volume, *EXCLUSIVE)
     faults.restart_node()
@@ -290,6 +294,7 @@ def test_a_writer_that_was_taken_over_while_it_was_cut_off_is_fenced(cluster, vo
 
 
 @pytest.mark.parametrize("command", ["mount", pytest.param("unmount", marks=pytest.mark.long)])
+@pytest.mark.long
 def test_a_claim_that_an_outage_kept_from_being_released_needs_no_takeover(cluster, volume, faults, command):
     point = volume.mount(*EXCLUSIVE)
     faults.kill_node()

@@ -42,6 +42,7 @@ def test_a_lock_outlives_the_writes_that_were_made_under_it(create, faults):
         assert rival.read() == b"new"
 
 
+@pytest.mark.long
 def test_calls_that_time_out_leave_no_lock_no_hidden_name_and_no_gap(create, faults):
     share = create("nfs")
     point, other = share.mount(*FAILING), share.mount(region=HOME)

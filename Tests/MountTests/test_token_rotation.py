@@ -57,7 +57,7 @@ def mount(filesystem, tmp_path):
     print(running.log.read_text())
 
 
-@pytest.mark.quick_cases(1)
+@pytest.mark.long
 def test_open_files_locks_and_changes_survive_rotations(cluster, filesystem, mount, tmp_path):
     expected, numbers = {"log": b""}, itertools.count()
 

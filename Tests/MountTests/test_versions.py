@@ -20,8 +20,8 @@ def next_background_commit(volume, point):
     return files[0]
 
 
-@pytest.mark.quick_cases(1)
 @pytest.mark.parametrize("ending", ["synced", "closed"])
+@pytest.mark.long
 def test_a_background_commit_has_earlier_writes_of_a_file_that_is_open(volume, ending):
     volume.put({"log": b"1 "})
     point = volume.mount(*EVERY_SECOND)

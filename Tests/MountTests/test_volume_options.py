@@ -22,6 +22,7 @@ def lock(path):
         fcntl.flock(file, fcntl.LOCK_EX)
 
 
+@pytest.mark.long
 def test_run_takes_options_for_all_mounts_and_for_one(cluster, create, tmp_path):
     shared, owned = create("volume"), create("volume")
     mounts = ["--mount", f"volume/{shared.name}:{tmp_path}/a:reload-every=1", "--mount", f"volume/{owned.name}:{tmp_path}/b:exclusive"]
@@ -53,6 +54,7 @@ def test_run_refuses_an_option_that_cannot_apply(cluster, arguments, reason):
 
 
 @needs_root
+@pytest.mark.long
 def test_fstab_takes_the_options_and_is_advised_in_its_syntax(cluster, volume, tmp_path):
     with contextlib.closing(Machine(cluster, tmp_path)) as machine:
         assert "current, use follow" in machine.sh(machine.mount(volume, "ro", "reload-every=1"), status=1)
@@ -65,6 +67,7 @@ def test_fstab_takes_the_options_and_is_advised_in_its_syntax(cluster, volume, t
 
 
 @needs_root
+@pytest.mark.long
 def test_pods_set_the_options_and_are_advised_of_attributes(cluster, nodes, volume):
     with Kubelet(cluster, nodes[LOCAL_NODE].address) as kubelet:
         writer = kubelet.publish(volume.name, reloadEvery=1, refuseLocks="true")

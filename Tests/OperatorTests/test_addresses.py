@@ -144,6 +144,7 @@ def test_a_founder_returns_at_a_new_address(deploy, is_killed):
 
 @pytest.mark.skipif(not os.access("/dev/fuse", os.W_OK), reason="needs FUSE")
 @pytest.mark.parametrize("kind", ["volume", "nfs"])
+@pytest.mark.long
 def test_a_mount_follows_the_only_node_of_its_region_to_a_new_address(deploy, tmp_path, monkeypatch, kind):
     monkeypatch.setenv("ATOLL_MOUNT_JOURNALS", str(tmp_path / "journals"))
     deployment, point = start(deploy(3)), tmp_path / "mnt"
@@ -174,6 +175,7 @@ def test_the_sdk_follows_the_only_node_of_a_volume_to_a_new_address(deploy):
     assert volume.listdir("/") == []
 
 
+@pytest.mark.long
 def test_doctor_warns_about_a_network_file_system_with_two_voters(deploy):
     deployment = start(deploy())
     region = deployment.nodes[0].region

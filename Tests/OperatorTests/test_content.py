@@ -109,8 +109,8 @@ def test_a_single_replica_is_reported_before_any_survey(tmp_path):
             assert [each["state"] for each in content] == ["single_copy"] * (number + 1)
 
 
-@pytest.mark.quick_cases(1)
 @pytest.mark.parametrize("client", ["command", "sdk"])
+@pytest.mark.long
 def test_an_upload_repairs_what_a_read_found_corrupt(tmp_path, client):
     tree, data = tmp_path / "tree", os.urandom(100_000)
     tree.mkdir()

@@ -75,6 +75,7 @@ def test_a_mistake_leaves_nothing(tmp_path, scratch, arguments, message):
     assert_untouched(scratch)
 
 
+@pytest.mark.long
 def test_a_kept_cluster_is_found_by_the_next_commands(tmp_path, monkeypatch):
     monkeypatch.delenv("ATOLL_CLUSTER", raising=False)
     (tmp_path / "tiny.yaml").write_text(json.dumps(WORKLOAD))

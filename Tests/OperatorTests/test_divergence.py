@@ -4,6 +4,7 @@ import os
 import shutil
 
 import httpx
+import pytest
 
 from clusters import wait_for
 from regional import Regions
@@ -106,6 +107,7 @@ def diverge(world, volume):
     return diverged
 
 
+@pytest.mark.long
 def test_a_diverged_replica_halts_until_it_is_rebuilt(tmp_path):
     with Regions(tmp_path, ["virginia", "ireland", "tokyo", "ohio", "paris"]) as world:
         volume = world.json("volume", "create", "data", "--replicate-to", "virginia,ireland,tokyo")["id"]

@@ -177,6 +177,7 @@ def endpoints(cluster, dead):
     return ",".join([*(f"https://{address}" for address in dead), url(cluster.nodes[1])])
 
 
+@pytest.mark.long
 def test_command_line_and_sdk_skip_dead_endpoints(cluster, endpoints):
     cli(cluster, "nfs", "create", "listed", ATOLL_ENDPOINT=endpoints)
     result = python(cluster, 'atoll.NetworkFileSystem.from_name("listed").listdir("/")', ATOLL_ENDPOINT=endpoints)
@@ -184,6 +185,7 @@ def test_command_line_and_sdk_skip_dead_endpoints(cluster, endpoints):
 
 
 @pytest.mark.skipif(os.geteuid() != 0, reason="the CSI mounter needs root")
+@pytest.mark.long
 def test_csi_controller_and_driver_skip_dead_endpoints(cluster, endpoints):
     program, access = os.environ["ATOLL_BINARY"], ["--endpoint", endpoints, "--ca-file", cluster.authority / "ca.pem"]
     # The later --endpoint replaces the harness's plain one.
@@ -203,6 +205,7 @@ def test_csi_controller_and_driver_skip_dead_endpoints(cluster, endpoints):
     assert cli(cluster, "nfs", "get", context["name"], "/file", "-").stdout == "from a pod"
 
 
+@pytest.mark.long
 def test_certificate_is_replaced_without_a_restart(deploy):
     deployment = secure(deploy())
     node = deployment.nodes[0]

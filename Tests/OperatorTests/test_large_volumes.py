@@ -76,6 +76,7 @@ def clone(volume):
     return filesystem
 
 
+@pytest.mark.long
 def test_a_clone_shares_pages_and_outlives_its_source(volume):
     world = volume.world
     first, second = world.nodes
@@ -116,6 +117,7 @@ def test_a_clone_shares_pages_and_outlives_its_source(volume):
 
 
 @pytest.mark.parametrize("volume", [FEW], indirect=True)
+@pytest.mark.long
 def test_a_check_finds_a_corrupt_page_and_repairs_it_from_a_peer(volume, tmp_path):
     world = volume.world
     victim = world.nodes[1]
@@ -199,8 +201,8 @@ def test_the_scrub_repairs_cold_leaves_from_a_peer(cold_volume):
     wait_for_repair(cold_volume, victim)
 
 
-@pytest.mark.quick_cases(1)
 @pytest.mark.parametrize("damage", [Path.unlink, corrupt_leaves, lambda segment: os.truncate(segment, 5_000)], ids=["lost", "bits", "cut"])
+@pytest.mark.long
 def test_a_start_repairs_pages_from_a_peer(volume, damage):
     victim = volume.world.nodes[1]
     victim.kill()
@@ -213,6 +215,7 @@ def test_a_start_repairs_pages_from_a_peer(volume, damage):
     assert checked.returncode == 0, checked.stdout + checked.stderr
 
 
+@pytest.mark.long
 def test_damage_without_another_replica_spares_the_other_file_systems(tmp_path):
     with Regions(tmp_path, "a") as world:
         [node] = world.nodes

@@ -75,6 +75,7 @@ def test_a_region_is_killed_and_restarted(tmp_path):
         cluster.cli("down", check=False)
 
 
+@pytest.mark.long
 def test_heal_restarts_only_what_a_fault_killed(tmp_path):
     cluster = Cluster(tmp_path / "cluster")
 

@@ -66,6 +66,7 @@ def test_a_new_cluster_reports_what_it_makes_of_a_table(tmp_path, pings):
     assert errors.count("a to b is 10 ms, but the way back is 90 ms") == 1
 
 
+@pytest.mark.long
 def test_a_stopped_cluster_loses_its_map_and_grows_with_another(cluster, pings):
     cluster.cli("down")
     assert "round trip 10 ms -> 0 ms" in cluster.cli("up", "--detach", "--map", "none").stdout

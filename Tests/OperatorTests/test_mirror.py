@@ -115,6 +115,7 @@ def rsync(source, target, excludes):
 
 
 @pytest.mark.parametrize("seed", range(count(quick=1, long=20)))
+@pytest.mark.long
 def test_random_edits_end_as_with_rsync(store, seed, tmp_path):
     """Rounds alternate between exclusions and none, so that excluded names exist at the destination too."""
     rng = random.Random(f"{store.kind} {seed}")

@@ -22,6 +22,7 @@ def faults(cluster):
     return {(fault["kind"], fault["node"], fault["peer"], fault["relay"]) for fault in cluster.json("status")["partial_faults"]}
 
 
+@pytest.mark.long
 def test_both_kinds_are_used_across_a_cut_link(tmp_path):
     source, copy = tmp_path / "source", tmp_path / "copy"
     with running_cluster(tmp_path / "cluster", regions=REGIONS) as cluster:
@@ -47,6 +48,7 @@ def test_both_kinds_are_used_across_a_cut_link(tmp_path):
         wait_for(lambda: not faults(cluster))
 
 
+@pytest.mark.long
 def test_both_kinds_are_written_while_an_injected_stall_lasts(tmp_path):
     source = tmp_path / "source"
     source.write_bytes(os.urandom(1 << 20))
@@ -105,6 +107,7 @@ def test_the_sdk_leaves_a_node_that_stalls_during_an_upload(tmp_path, monkeypatc
             cluster.cli("fault", "heal")
 
 
+@pytest.mark.long
 def test_a_cut_between_two_regions_is_one_finding_each_way(tmp_path):
     with running_cluster(tmp_path / "cluster", regions=REGIONS, nodes_per_region=2) as cluster:
         cluster.cli("fault", "partition", NEAR, FAR)
@@ -114,6 +117,7 @@ def test_a_cut_between_two_regions_is_one_finding_each_way(tmp_path):
             assert len(lines) == 2 and f"4 links from {FAR} to {NEAR} are cut" in lines[0]
 
 
+@pytest.mark.long
 def test_commands_warn_of_a_version_that_no_leader_confirms(tmp_path):
     source = tmp_path / "source"
     source.write_text("first")
@@ -141,6 +145,7 @@ def test_commands_warn_of_a_version_that_no_leader_confirms(tmp_path):
         assert cluster.cli(*get).stderr == ""
 
 
+@pytest.mark.long
 def test_heal_succeeds_after_a_long_pause(tmp_path):
     with running_cluster(tmp_path / "cluster", regions=[NEAR]) as cluster:
         cluster.cli("fault", "pause", f"{NEAR}-1")

@@ -10,7 +10,6 @@ import time
 
 import pytest
 
-import tiers
 from clusters import wait_for
 from ledger import Ledger, verify, wait_for_writes, writing
 from links import LinkedRegions
@@ -25,8 +24,8 @@ HOME = "a"
 
 # Read on import, before the ATOLL_ variables are removed.
 # The quick seed returns the volume to HOME over a slow link, which loses writes on 3f1ecfda. Check that again after changing `Plan`.
-SEEDS = [int(seed) for seed in os.environ.get("ATOLL_ACTION_SEEDS", tiers.count(quick="4", long="1 2 3 4 5 6")).split()]
-LENGTH = int(os.environ.get("ATOLL_ACTIONS", tiers.count(quick=len(DECK), long=4 * len(DECK))))
+SEEDS = [int(seed) for seed in os.environ.get("ATOLL_ACTION_SEEDS", "1 2 3 4 5 6").split()]
+LENGTH = int(os.environ.get("ATOLL_ACTIONS", 4 * len(DECK)))
 
 
 class Plan:
@@ -177,6 +176,7 @@ class Operator:
 
 @pytest.mark.timeout(300 + 30 * LENGTH)
 @pytest.mark.parametrize("seed", SEEDS)
+@pytest.mark.long
 def test_random_actions_lose_no_acknowledged_write(tmp_path, seed):
     plan = Plan(seed, LENGTH)
     print(f"ATOLL_ACTION_SEEDS={seed} ATOLL_ACTIONS={LENGTH}: founders in {plan.founders}; the nodes' logs are in {tmp_path}")

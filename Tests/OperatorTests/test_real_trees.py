@@ -43,6 +43,7 @@ def repeating(action):
     assert not failures
 
 
+@pytest.mark.long
 def test_a_job_may_write_during_the_upload(store, tmp_path):
     tree = tmp_path / "tree"
     write(tree, "still", "small.log")

@@ -120,6 +120,7 @@ def test_a_narrower_clone_may_leave_out_the_home_of_its_source(world, volume):
     volume.assert_copy(inside, inside("POST", f"{volume.url}/clones", json={"name": "narrow", "replicate_to": ["paris"]}).json())
 
 
+@pytest.mark.long
 def test_backups_keep_the_regions(world, volume, tmp_path):
     store, (_, inside, outside) = tmp_path / "store", world.nodes
     assert_refused(world.cli("backup", store, volume.name, node=outside, check=False), *INSIDE)
@@ -142,6 +143,7 @@ def test_backups_keep_the_regions(world, volume, tmp_path):
         volume.assert_copy(other.api(other.nodes[0]), restored)
 
 
+@pytest.mark.long
 def test_a_restore_widens_no_volume_that_it_does_not_name(world, tmp_path):
     volume, store = Restricted(world), tmp_path / "store"
     world.cli("volume", "create", "free")
@@ -197,6 +199,7 @@ def test_an_excluded_region_deletes_its_journal_of_changes_over_nfs(tmp_path):
         wait_for(lambda: "over NFS" not in world.cli("gc").stderr and not found_on(outside, {name.encode()}))
 
 
+@pytest.mark.long
 def test_impossible_rules_change_nothing(world, volume):
     def state():
         return set(catalog(world)), world.json("volume", "regions", volume.name)

@@ -67,6 +67,7 @@ def test_one_command_renews_every_node_for_good(deploy, tmp_path):
     wait_for(lambda: days_left(served(first, tmp_path)) == 45)
 
 
+@pytest.mark.long
 def test_the_admin_token_alone_changes_no_trust(deploy, tmp_path):
     deployment = start(deploy, 1)
     atoll("ca", "init", tmp_path / "other")

@@ -124,7 +124,7 @@ def outcome(change, root):
 
 
 @pytest.mark.parametrize("seed", [1, 2])
-@pytest.mark.long(seed=2)
+@pytest.mark.long
 def test_random_changes_match_a_local_disk(mount, tmp_path, seed):
     point, generator = mount(), random.Random(seed)
     turns = range(count(quick=2, long=4))
@@ -158,6 +158,7 @@ def test_a_later_mount_shows_the_same_inode_numbers_and_times(mount):
     assert picture(mount(), exact=True) == seen
 
 
+@pytest.mark.long
 def test_reading_a_tree_costs_requests_per_directory(mount):
     point = mount()
     contents = {f"d{number // 100}/f{number}": os.urandom(5000) for number in range(300)}
@@ -252,6 +253,7 @@ def test_git_finds_nothing_changed_in_a_later_mount(mount):
     assert git(mount(), "diff-files", "--name-only") == ""
 
 
+@pytest.mark.long
 def test_queued_changes_survive_the_loss_of_the_node(cluster, mount):
     point = mount("--commit-every", "0")
     contents = {f"f{number}": os.urandom(number * 30) for number in range(300)}

@@ -97,6 +97,7 @@ def test_a_put_starts_again_on_another_node_and_commits_once(cluster, tmp_path):
     assert len(versions(cluster, "again")) == len(before) + 1
 
 
+@pytest.mark.long
 def test_a_commit_whose_outcome_is_unknown_is_not_repeated(cluster, tmp_path):
     source = tmp_path / "source"
     source.write_bytes(b"content")
@@ -105,6 +106,7 @@ def test_a_commit_whose_outcome_is_unknown_is_not_repeated(cluster, tmp_path):
     assert code == 1 and "outcome unknown" in errors and "starting again" not in errors, errors
 
 
+@pytest.mark.long
 def test_standard_input_is_not_read_twice(cluster, tmp_path):
     source = tmp_path / "source"
     source.write_bytes(os.urandom(8 * MIB))

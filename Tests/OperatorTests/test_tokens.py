@@ -186,6 +186,7 @@ def test_an_invalid_admin_token_file_is_logged_once_and_changes_nothing(cluster)
     assert accepts(node, cluster.token) and node.log.count("cannot reload the admin token file") == len(cases)
 
 
+@pytest.mark.long
 def test_a_local_cluster_rotates_in_one_command_and_resumes_an_interrupted_rotation(tmp_path):
     with running_cluster(tmp_path / "cluster", regions=["east"]) as local:
         address = json.loads((local.directory / "cluster.json").read_text())["nodes"][0]["http"]

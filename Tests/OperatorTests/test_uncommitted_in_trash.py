@@ -41,6 +41,7 @@ def unmount_in_trash(cluster, point):
 
 @needs_fuse
 @pytest.mark.parametrize("restarts", [False, True])
+@pytest.mark.long
 def test_a_journal_is_kept_while_its_volume_is_in_the_trash(deploy, journals, tmp_path, restarts):
     cluster, point = deploy().start(), tmp_path / "mount"
     volume = unmount_in_trash(cluster, point)
@@ -78,6 +79,7 @@ def test_a_journal_is_discarded_once_its_volume_is_destroyed(deploy, journals, t
 
 @needs_nfs
 @pytest.mark.parametrize("restarts", [False, True])
+@pytest.mark.long
 def test_changes_over_nfs_are_committed_in_the_trash(deploy, tmp_path, restarts):
     cluster, source = deploy(), tmp_path / "source"
     serve_nfs(node := cluster.nodes[0], commit_every_s=3600)

@@ -66,6 +66,7 @@ def mounted(cluster, source, point, *options):
             subprocess.run(["umount", "--lazy", point], check=False)
 
 
+@pytest.mark.long
 def test_a_volume_returns_with_its_versions_tags_and_regions(cluster):
     name, volume = create(cluster, "volume", "--replicate-to", "region-1")
     cluster.cli("volume", "tag", name, "first")
@@ -133,6 +134,7 @@ def test_only_an_admin_destroys(cluster):
     assert not {share, gone} & set(trash(cluster, "nfs"))
 
 
+@pytest.mark.long
 def test_gc_empties_the_trash_and_says_so(cluster, tmp_path):
     name, volume = create(cluster, "volume")
     (tmp_path / "large").write_bytes(os.urandom(4 << 20))
@@ -157,6 +159,7 @@ def test_the_trash_can_be_turned_off(deploy):
     assert deployment.cli("volume", "delete", name, "--yes").stderr == "" and trash(deployment, "volume") == []
 
 
+@pytest.mark.long
 def test_files_return_from_a_scheduled_snapshot_after_a_restart(deploy):
     cluster = deploy().start()
     name, _ = create(cluster, "nfs")
@@ -192,6 +195,7 @@ def test_concurrent_temporary_snapshots_get_distinct_names_and_expire(cluster):
 
 
 @needs_fuse
+@pytest.mark.long
 def test_the_schedule_keeps_a_mounted_snapshot(cluster, tmp_path):
     name, _ = create(cluster, "nfs")
 
@@ -252,6 +256,7 @@ def test_commands_on_a_mount_in_the_trash_name_the_undelete(cluster, tmp_path, o
 
 
 @needs_fuse
+@pytest.mark.long
 def test_an_exclusive_mount_that_ends_in_the_trash_loses_nothing_and_blocks_nobody(cluster, tmp_path):
     name, _ = create(cluster, "volume")
     point, options = tmp_path / "mount", ["--exclusive", "--commit-every", 0]
@@ -282,6 +287,7 @@ def test_run_mounts_a_snapshot_beside_its_file_system(cluster, tmp_path):
     assert read(cluster, "nfs", name) == "one"
 
 
+@pytest.mark.long
 def test_the_trash_gives_way_to_the_limit_on_files(deploy, tmp_path):
     cluster = deploy()
     cluster.nodes[0].config["limits"] = {"files": 1_000}
@@ -298,6 +304,7 @@ def test_the_trash_gives_way_to_the_limit_on_files(deploy, tmp_path):
 
 
 @needs_fuse
+@pytest.mark.long
 def test_a_full_disk_gets_the_space_of_the_trash_back(deploy, tmp_path):
     cluster = deploy()
     data = cluster.nodes[0].directory / "data"

@@ -69,6 +69,7 @@ def test_a_network_file_system_is_an_app_that_can_be_stopped(cluster, name):
         atoll.NetworkFileSystem.from_name("share", environment_name=name).hydrate()
 
 
+@pytest.mark.long
 def test_run_mounts_a_version_and_a_subdirectory(cluster, name, tmp_path):
     volume = atoll.Volume.from_name(name, create_if_missing=True)
     versions = []

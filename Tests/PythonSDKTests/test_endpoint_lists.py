@@ -20,6 +20,7 @@ def dead():
         yield [f"127.0.0.1:{each.getsockname()[1]}" for each in (refusing, one, other)]
 
 
+@pytest.mark.long
 def test_dead_endpoints_delay_only_the_first_call(cluster, dead, name):
     live = cluster.nodes[0]["endpoints"]["http"]
     client = atoll.Client(",".join([*dead, live]), cluster.token)

@@ -81,6 +81,7 @@ def read(handle, path):
     return b"".join(handle.read_file(path))
 
 
+@pytest.mark.long
 def test_a_download_resumes(faulty, name):
     """The file is larger than the connection's buffers."""
     data = os.urandom(24 * MIB)
@@ -121,6 +122,7 @@ def test_a_batch_starts_over_and_is_one_version(faulty, name):
 
 
 @pytest.mark.parametrize("fault", ["kill", pytest.param("pause", marks=pytest.mark.long)])
+@pytest.mark.long
 def test_a_watch_continues_on_another_node(faulty, name, fault):
     writer = new(atoll.Volume, name, faulty.client())
     watch = new(atoll.Volume, name, faulty.client()).watch()

@@ -185,6 +185,7 @@ def test_command_line_and_mount(four, route, name, tmp_path):
     assert route.replica("GET", f"{route.url}/files/copied").content == data
 
 
+@pytest.mark.long
 def test_loss_of_the_replica_behind_the_node(four, route):
     """Last in this file, because the node stays down."""
     api, file = route.outsider, f"{route.url}/files/f"

@@ -248,6 +248,7 @@ def in_each_region(action, rounds):
 
 
 @pytest.mark.parametrize("kind", [atoll.Volume, atoll.NetworkFileSystem])
+@pytest.mark.long
 def test_concurrent_appends_all_arrive_even_if_they_are_identical(regional, kind):
     def append(fs, number):
         with fs.open(f"{handle.object_id}/{number // 2}/log", "ab") as file:
@@ -276,6 +277,7 @@ def test_a_call_by_name_does_not_query_the_catalogs_leader(fs, volume_root, requ
     assert [request.query["fresh"] for request in requests if request.url == "/filesystems"] == [False]
 
 
+@pytest.mark.long
 def test_a_lagging_region_follows_a_rename_and_a_deletion_at_once(tmp_path):
     with running_cluster(tmp_path / "cluster") as cluster:
         atoll.Volume.objects.create("old", client=cluster.client())
@@ -443,6 +445,7 @@ def test_environments_are_separate(regional, name):
     atoll.Volume.objects.delete(name, environment_name=name)
 
 
+@pytest.mark.long
 def test_another_process_reads_a_pickled_file(cluster, volume_root, tmp_path):
     fs = AtollFileSystem(data_dir=os.path.relpath(cluster.directory))
     fs.pipe(f"{volume_root}/file", b"one two")

@@ -95,6 +95,7 @@ def test_a_collected_file_that_is_not_stored_is_reported(fs, volume, capsys, com
     assert contents(volume) == {"file": b"first"}
 
 
+@pytest.mark.long
 def test_files_that_are_open_at_exit_are_stored_or_reported(cluster, volume):
     result = cluster.python("-c", PROGRAM, volume.object_id)
     stored = contents(volume)

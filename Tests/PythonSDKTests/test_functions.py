@@ -54,6 +54,7 @@ def test_a_call_runs_in_another_process():
     assert double.remote(4) == 8
 
 
+@pytest.mark.long
 def test_consecutive_calls_share_a_worker_and_parallel_calls_spread_over_regions():
     # Frequent thread switches let a call arrive before its predecessor's thread waits again.
     interval = sys.getswitchinterval()
@@ -174,6 +175,7 @@ def test_what_cannot_travel_is_reported_and_the_worker_stays():
     assert run.remote(os.getpid) == pid
 
 
+@pytest.mark.long
 def test_a_script_keeps_its_classes_and_source_lines(cluster, tmp_path):
     script = tmp_path / "script.py"
     source = """
@@ -245,6 +247,7 @@ def test_a_timeout_ends_a_call_that_holds_the_gil():
         run.with_options(timeout=0.5).remote(lambda: __import__("ctypes").PyDLL(None).sleep(600))
 
 
+@pytest.mark.long
 def test_retries_cover_exceptions_and_killed_workers(tmp_path):
     def attempt(log, failures):
         with log.open("a") as file:

@@ -23,6 +23,7 @@ def content(handle, path):
     return b"".join(handle.read_file(path))
 
 
+@pytest.mark.long
 def test_the_guides_cache_runs_as_a_script_without_a_main_guard(regional, tmp_path, name):
     # Not the guide's own path, on which the check of the manual may mount at the same time.
     path = f"/root/{name}"
@@ -65,6 +66,7 @@ def test_commit_reload_and_the_final_commit(regional, tmp_path, name):
     assert list(tmp_path.iterdir()) == []
 
 
+@pytest.mark.long
 def test_mount_options_and_versions(tmp_path):
     app, path = atoll.App(), tmp_path / "data"
     with atoll.Volume.ephemeral() as volume, app.run():
@@ -122,6 +124,7 @@ def test_older_spellings_and_anonymous_file_systems_in_an_imported_module(cluste
         assert result.stderr.count(warning) == 1
 
 
+@pytest.mark.long
 def test_an_ephemeral_volume_may_end_before_the_app(tmp_path):
     app, path = atoll.App(), tmp_path / "data"
     with app.run(), atoll.Volume.ephemeral() as volume:
@@ -172,6 +175,7 @@ def test_two_apps_use_one_mount_path_and_the_last_removes_it(tmp_path):
     assert not path.exists()
 
 
+@pytest.mark.long
 def test_with_options_replaces_the_volumes_and_keeps_the_network_file_systems(tmp_path):
     app, paths = atoll.App(), [tmp_path / each for each in ("old", "new", "share")]
     with atoll.Volume.ephemeral() as old, atoll.Volume.ephemeral() as new, atoll.NetworkFileSystem.ephemeral() as share, app.run():

@@ -261,7 +261,7 @@ def test_a_missing_environment_is_named(environment):
 
 
 @both_kinds
-@pytest.mark.long(kind=NetworkFileSystem)
+@pytest.mark.long
 def test_a_pickled_handle_works_in_another_process(kind, name, cluster, tmp_path):
     lazy = pickle.dumps(kind.from_name(name))
     handle = kind.from_name(name, create_if_missing=True)

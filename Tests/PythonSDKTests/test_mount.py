@@ -78,6 +78,7 @@ def test_commit_publishes_staged_changes(regional, volume, point, explicit_commi
     assert (change.kind, change.renamed_from, change.path) == ("renamed", "/a", "/b")
 
 
+@pytest.mark.long
 def test_the_block_commits_despite_an_exception_and_an_open_file(volume, point, explicit_commits):
     point.mkdir()
     with pytest.raises(KeyError), volume.mount(point):

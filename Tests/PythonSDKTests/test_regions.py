@@ -91,6 +91,7 @@ def test_move_to_another_region(irish, name):
         irish.listdir("/")
 
 
+@pytest.mark.long
 def test_import_copies_only_changes(cluster, volume, name, monkeypatch):
     """The bucket is another volume, behind the cluster's own S3 API."""
     for variable in [variable for variable in os.environ if variable.startswith("AWS_") or variable.lower().endswith("_proxy")]:

@@ -38,11 +38,13 @@ def test_parameters_become_options(run):
     assert "Greets somebody." in run("my-app.py", "--help").stdout
 
 
+@pytest.mark.long
 def test_a_named_function_runs_in_a_worker(run):
     result = run("--quiet", "my-app.py::divide", "--a", "8", "--b", "2")
     assert (result.returncode, result.stdout, result.stderr) == (0, "4\n", "")
 
 
+@pytest.mark.long
 def test_an_exception_prints_its_traceback(run):
     result = run("-q", "my-app.py::divide", "--a", "1", "--b", "0")
     assert result.returncode == 1
@@ -50,8 +52,8 @@ def test_an_exception_prints_its_traceback(run):
     assert "_cli.py" not in result.stderr
 
 
-@pytest.mark.quick_cases(1)
 @pytest.mark.parametrize(("statement", "status"), [("raise SystemExit(7)", 7), ("raise KeyboardInterrupt", 130)])
+@pytest.mark.long
 def test_exit_status_of_an_asynchronous_entrypoint(run, statement, status):
     source = f"import atoll\napp = atoll.App()\n@app.local_entrypoint()\nasync def main():\n    {statement}\n"
     assert run("my-app.py", source=source).returncode == status

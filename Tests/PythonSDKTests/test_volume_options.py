@@ -48,6 +48,7 @@ def test_advice_names_keywords(regional, volume, tmp_path, capfd):
     assert "or with_mount_options(refuse_locks=True) to make them fail" in capfd.readouterr().err
 
 
+@pytest.mark.long
 def test_a_refused_lock_file_is_explained_with_advice_that_works(cluster, volume, tmp_path, capsys):
     app, path = atoll.App(), tmp_path / "point"
 
@@ -67,6 +68,7 @@ def test_a_refused_lock_file_is_explained_with_advice_that_works(cluster, volume
     assert "do not hold between hosts" in warning and warning.endswith("with_mount_options(exclusive=True, local_locks=True)")
 
 
+@pytest.mark.long
 def test_each_volume_of_a_function_has_its_own_options(cluster, tmp_path):
     script = tmp_path / "job.py"
     script.write_text(f"""

@@ -84,7 +84,7 @@ def files(files):
     return files
 
 
-@pytest.mark.quick_cases(1)
+@pytest.mark.long
 def test_keep_and_forget_free_only_what_no_backup_needs(files, store, tmp_path):
     # Small files share chunks, so the backups have slice objects and an index of them.
     (tmp_path / "small").mkdir()

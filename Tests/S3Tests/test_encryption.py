@@ -199,6 +199,7 @@ def test_the_old_key_is_needed_until_the_packs_of_a_lost_node_are_adopted(deploy
     files.verify()
 
 
+@pytest.mark.long
 def test_a_changed_pack_is_never_served(deploy, minio, key):
     deployment = deploy()
     [node] = deployment.nodes
@@ -223,7 +224,7 @@ def place(request, tmp_path, minio):
     return f"s3://{bucket}", lambda: download(minio, bucket)
 
 
-@pytest.mark.quick_cases(1)
+@pytest.mark.long
 def test_an_encrypted_backup_is_incremental_and_needs_its_key(files, minio, place, key, other_key, tmp_path):
     location, objects = place
 

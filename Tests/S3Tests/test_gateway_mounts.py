@@ -183,6 +183,7 @@ def test_tags_leave_the_etag_of_a_mounts_file(bucket, mount):
 
 
 @pytest.mark.parametrize("kind", ["nfs"])
+@pytest.mark.long
 def test_download_breaks_off_when_the_file_is_rewritten(cluster, bucket, mount):
     # More than both socket buffers and the windows in flight hold, so that the end is read after the rewrite.
     size = sum(int(Path(f"/proc/sys/net/ipv4/tcp_{side}mem").read_text().split()[2]) for side in "rw") + 32 * MIB

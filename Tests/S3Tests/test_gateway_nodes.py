@@ -53,7 +53,7 @@ def test_concurrent_puts_share_commits(deploy):
     assert 2 <= deployment.cli("volume", "history", "data", "--json").stdout.count('"S3"') <= 10
 
 
-@pytest.mark.quick_cases(1)
+@pytest.mark.long
 def test_abandoned_upload_expires(deploy, kind):
     bucket = start(deploy(), upload_expiry_s=1).create(kind, "data")
     bucket.put("kept")
@@ -65,7 +65,7 @@ def test_abandoned_upload_expires(deploy, kind):
 
 
 @pytest.mark.parametrize("tls", [False, True])
-@pytest.mark.long(tls=False)
+@pytest.mark.long
 def test_node_without_a_replica_forwards(deploy, monkeypatch, tls):
     # A region has at most three replicas of a file system.
     deployment = deploy(4)

@@ -75,6 +75,7 @@ def test_gc_frees_the_bucket(deploy, server):
     files.get("/kept")
 
 
+@pytest.mark.long
 def test_https_needs_the_right_ca_file(deploy, minio, tmp_path):
     atoll("ca", "init", tmp_path / "ca")
     atoll("ca", "issue", tmp_path / "ca", tmp_path / "tls", "--node", 1, "--host", "127.0.0.1")

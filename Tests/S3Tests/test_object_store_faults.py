@@ -34,7 +34,7 @@ def faulty(request, tmp_path):
         }[request.param]
 
 
-@pytest.mark.quick_cases(1)
+@pytest.mark.long
 def test_outage(deploy, faulty):
     server, endpoint, inject, clear = faulty
     deployment = deploy()

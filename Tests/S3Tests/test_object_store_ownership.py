@@ -129,8 +129,7 @@ def test_wrong_directories_are_refused(owner, minio, markers):
 
 @pytest.mark.parametrize("fault", ["throttling", "hanging"])
 @pytest.mark.parametrize("mistake", ["empty", "copy"])
-@pytest.mark.long(fault="hanging")
-@pytest.mark.long(mistake="copy")
+@pytest.mark.long
 def test_node_that_starts_without_its_bucket_stops_when_it_returns(owner, mistake, fault):
     before, proxy = owner.listing(), owner.proxy
     with owner.directory(mistake):

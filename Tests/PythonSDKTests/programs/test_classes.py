@@ -90,8 +90,7 @@ def test_failed_hooks_are_reported(tmp_path):
     ("number", "method", "inputs"),
     [(signal.SIGINT, method, inputs) for method in ("train", "wait") for inputs in (1, 2)] + [(signal.SIGKILL, "train", 2)],
 )
-@pytest.mark.long(method="wait")
-@pytest.mark.long(inputs=2)
+@pytest.mark.long
 def test_ctrl_c_runs_exit_hooks_before_the_final_commit(cluster, tmp_path, name, number, method, inputs):
     source = f"""
         import asyncio, threading
@@ -140,6 +139,7 @@ def test_an_exit_hook_that_hangs_is_killed(monkeypatch):
         Stuck().work.remote()
 
 
+@pytest.mark.long
 def test_concurrent_calls_commit_through_one_mount(tmp_path, name):
     app, volume = atoll.App(), atoll.Volume.from_name(name, create_if_missing=True)
 
@@ -226,6 +226,7 @@ def test_secrets_reach_only_their_function(cluster, tmp_path, monkeypatch):
             pass
 
 
+@pytest.mark.long
 def test_a_named_secret_overrides_the_image_and_earlier_secrets(monkeypatch):
     for key in "ABC":
         monkeypatch.setenv(key, "named")
@@ -241,6 +242,7 @@ def test_a_named_secret_overrides_the_image_and_earlier_secrets(monkeypatch):
         assert listed.remote() == ["image", "named", "env", "/image"]
 
 
+@pytest.mark.long
 def test_spawned_calls(tmp_path, capsys, monkeypatch):
     app, from_id = atoll.App(), atoll.FunctionCall.from_id
     run = app.function(max_containers=1)(lambda work: work())

@@ -19,6 +19,7 @@ pytestmark = [pytest.mark.one_node, pytest.mark.usefixtures("cluster")]
 
 
 @pytest.mark.parametrize("late", [Reply, Responding])
+@pytest.mark.long
 def test_an_answered_request_is_not_cancelled_although_the_app_hears_of_it_late(late, monkeypatch, capsys):
     app, is_stopping, handle, stop = atoll.App(), threading.Event(), Worker._handle, Worker.stop
 

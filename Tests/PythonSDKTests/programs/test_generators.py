@@ -15,6 +15,7 @@ from clusters import wait_for
 pytestmark = [pytest.mark.one_node, pytest.mark.usefixtures("cluster")]
 
 
+@pytest.mark.long
 def test_items_arrive_while_the_generator_runs_and_before_its_error(tmp_path):
     app = atoll.App()
 
@@ -106,6 +107,7 @@ def test_the_wrong_kind_of_call_is_refused():
                 attempt()
 
 
+@pytest.mark.long
 def test_the_command_prints_each_item(cluster, tmp_path):
     result = cluster.python("-m", "atoll", "run", write(tmp_path / "job.py", "@app.function()\ndef count():\n    yield from range(3)"))
     assert result.stdout == "0\n1\n2\n", result.stderr

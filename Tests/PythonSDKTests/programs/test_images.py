@@ -303,6 +303,7 @@ def test_a_build_function_is_cached_although_the_pickle_of_its_arguments_varies(
     assert [builds(image) for image in images] == [True, False, True]
 
 
+@pytest.mark.long
 def test_a_failed_build_is_not_cached_and_hides_secrets(cache):
     with pytest.raises(ImageBuildError, match=r"No matching distribution found for absent\*\*\*\*") as caught:
         call(BASE.pip_install("absent${TOKEN}", secrets=[atoll.Secret.from_dict({"TOKEN": "hunter2"})]))

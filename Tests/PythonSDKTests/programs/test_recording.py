@@ -25,6 +25,7 @@ def written(folder):
     return sorted(found)
 
 
+@pytest.mark.long
 def test_each_worker_records_to_its_own_file(cluster, tmp_path, name):
     source = f"""
         share = modal.NetworkFileSystem.from_name("{name}", create_if_missing=True)

@@ -31,6 +31,7 @@ def http():
         yield client
 
 
+@pytest.mark.long
 def test_the_endpoints_and_methods_of_a_class_share_its_object(http, tmp_path, name):
     app, volume = atoll.App(), atoll.Volume.from_name(name, create_if_missing=True)
 
@@ -86,6 +87,7 @@ def test_the_endpoints_and_methods_of_a_class_share_its_object(http, tmp_path, n
     assert content(volume, "total") == "2"
 
 
+@pytest.mark.long
 def test_a_wsgi_endpoint_survives_failures(http, tmp_path, capsys):
     app = atoll.App()
 
@@ -138,6 +140,7 @@ def test_a_handler_that_never_returns_does_not_outlive_its_timeout(http, tmp_pat
         assert not os.path.exists(f"/proc/{pid}")
 
 
+@pytest.mark.long
 def test_a_functions_own_server(http, tmp_path, capsys):
     app, taken = atoll.App(), socket.create_server(("127.0.0.1", 0))
     port = taken.getsockname()[1]
@@ -215,6 +218,7 @@ def test_command_line(cluster, tmp_path, command, source, status, message):
     assert result.returncode == status and message in result.stderr and "Traceback" not in result.stderr, result.stderr
 
 
+@pytest.mark.long
 def test_an_endpoint_with_proxy_authentication_refuses_only_its_own_requests(http, tmp_path):
     app = atoll.App()
     closed = app.function()(atoll.fastapi_endpoint(requires_proxy_auth=True)(lambda: (tmp_path / "called").touch()))
@@ -305,6 +309,7 @@ def test_a_wsgi_application_does_not_take_a_broken_upload_for_a_whole_one(tmp_pa
             assert wait_for((tmp_path / file).read_text) == "failed"
 
 
+@pytest.mark.long
 def test_serve_reports_a_failed_final_commit_while_it_runs(cluster, tmp_path, name):
     source = f"""
         volume = modal.Volume.from_name("{name}", create_if_missing=True)

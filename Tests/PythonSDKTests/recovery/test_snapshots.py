@@ -101,6 +101,7 @@ def test_a_mount_shows_the_snapshot_read_only(changed, tmp_path):
             (tmp_path / "new").touch()
 
 
+@pytest.mark.long
 def test_a_function_mounts_a_snapshot(changed, tmp_path):
     app = atoll.App()
 
