@@ -151,9 +151,10 @@ docs docs-check test-python test-browser test-operator test-mounts test-client t
 python-environment test-packages: $(if $(filter-out lint python-environment test-packages,$(MAKECMDGOALS)),toolchain)
 endif
 
-# Regenerates docs/reference/cli.md from the program's help.
+# Regenerates docs/reference/cli.md from the program's help, and the copies of the release number.
 docs:
 	./docs/tools/cli_reference.py "$(TESTED_ATOLL)"
+	./deploy/release.py
 
 # Tests the tools that check and write pages, checks links, length and the command reference, and runs the pages against real clusters.
 docs-check: python-environment
@@ -161,6 +162,7 @@ docs-check: python-environment
 	python3 -m unittest discover --quiet --start-directory Tests/Benchmarks
 	./docs/tools/check_links.py
 	./docs/tools/check_length.py
+	./deploy/release.py --check
 	./docs/tools/cli_reference.py --check "$(TESTED_ATOLL)"
 	./deploy/install-packages.sh python3-venv
 	./docs/tools/check_pages.py "$(TESTED_ATOLL)" --venv $(SCRATCH)/sdk/venv --jobs 2
@@ -228,15 +230,14 @@ test-s3: python-environment
 	./Tests/S3Tests/tools.sh $(SCRATCH)/s3-tools
 	S3_TOOLS=$(abspath $(SCRATCH))/s3-tools $(PYTEST) Tests/S3Tests $(PYTEST_ARGS)
 
-# Rolling upgrades under writes: from the first release, from a later one with its mounts connected, and from the latest during a move
-# and with large file systems. Builds those releases unless OLD_ATOLL, PREVIOUS_ATOLL and RELEASED_ATOLL name their programs.
-test-upgrade: $(if $(and $(OLD_ATOLL),$(PREVIOUS_ATOLL),$(RELEASED_ATOLL)),,toolchain) python-environment
-	old=$(or $(OLD_ATOLL),$$(./Tests/CI/build-old-release.sh 308976d $(SCRATCH)/first-release)) && \
-	    OLD_ATOLL=$$old $(PYTEST) --capture no Tests/OperatorTests/rolling_upgrade.py Tests/OperatorTests/spread_upgrade.py
-	previous=$(or $(PREVIOUS_ATOLL),$$(./Tests/CI/build-old-release.sh 25298706 $(SCRATCH)/previous-release)) && \
-	    PREVIOUS_ATOLL=$$previous $(PYTEST) --capture no Tests/OperatorTests/mounted_upgrade.py
-	released=$(or $(RELEASED_ATOLL),$$(./Tests/CI/build-old-release.sh 3f1ecfda $(SCRATCH)/latest-release)) && \
-	    RELEASED_ATOLL=$$released $(PYTEST) --capture no Tests/OperatorTests/moving_upgrade.py Tests/OperatorTests/paged_upgrade.py
+# A rolling upgrade from the previous release under its mounts, and cold upgrades from two releases below the floor. Needs root.
+# Builds those releases unless PREVIOUS_ATOLL, LEVEL_18_ATOLL and FIRST_ATOLL name their programs.
+old-release = $(or $($(1)),$$(./Tests/CI/build-old-release.sh $(2) $(SCRATCH)/old-releases/$(2)))
+test-upgrade: $(if $(and $(PREVIOUS_ATOLL),$(LEVEL_18_ATOLL),$(FIRST_ATOLL)),,toolchain) python-environment
+	previous=$(call old-release,PREVIOUS_ATOLL,81fa3143) && \
+	    PREVIOUS_ATOLL=$$previous $(PYTEST) --capture no Tests/OperatorTests/rolling_upgrade.py
+	level18=$(call old-release,LEVEL_18_ATOLL,3f1ecfda) && first=$(call old-release,FIRST_ATOLL,308976d) && \
+	    LEVEL_18_ATOLL=$$level18 FIRST_ATOLL=$$first $(PYTEST) --capture no Tests/OperatorTests/cold_upgrade.py
 
 python-environment:
 	./Tests/CI/python-environment.sh $(SCRATCH)/sdk
@@ -324,5 +325,5 @@ format-check:
 clean:
 	[ ! -d $(SCRATCH)/kubernetes ] || ./Tests/Kubernetes/cluster/down.sh $(SCRATCH)/kubernetes
 	rm -rf $(SCRATCH)/debug $(SCRATCH)/release $(SCRATCH)/fuzz $(SCRATCH)/sdk $(SCRATCH)/client \
-	    $(SCRATCH)/test-logs $(SCRATCH)/dist-roots $(SCRATCH)/container-tools $(SCRATCH)/first-release $(SCRATCH)/promtool \
-	    $(SCRATCH)/previous-release $(SCRATCH)/latest-release $(SCRATCH)/s3-tools $(SCRATCH)/kubernetes $(SCRATCH)/bench.json dist
+	    $(SCRATCH)/test-logs $(SCRATCH)/dist-roots $(SCRATCH)/container-tools $(SCRATCH)/old-releases $(SCRATCH)/promtool \
+	    $(SCRATCH)/s3-tools $(SCRATCH)/kubernetes $(SCRATCH)/bench.json dist

@@ -48,13 +48,13 @@ func tool(_ name: String, _ dependencies: [Target.Dependency]) -> Target {
 func system(_ name: String) -> Target { .systemLibrary(name: name, path: "Sources/Base/\(name)") }
 
 /// A target that simulation runs millions of times, or that looks at each byte of what tests store: optimised in debug builds too,
-/// with every assertion and check of these.
+/// with every assertion and check of these. `-Osize` compiles in three quarters of the time of `-O`.
 /// For a debugger's sake `ATOLL_PLAIN=1 swift build` leaves that out. Whole modules need threads there: their objects are
 /// per file then, which the index of a debug build wants.
 func core(_ layer: Layer, _ name: String, _ dependencies: [Target.Dependency]) -> Target {
     let fast: SwiftSetting = .unsafeFlags(
         [
-            "-O", "-whole-module-optimization", "-disable-batch-mode", "-num-threads", "2", "-enable-default-cmo",
+            "-Osize", "-whole-module-optimization", "-disable-batch-mode", "-num-threads", "2", "-enable-default-cmo",
             "-assert-config", "Debug",
         ],
         .when(configuration: .debug))
@@ -212,11 +212,12 @@ let package = Package(
                 "NFSProtocol", "Workloads",
             ]),
         .target(name: "BuiltinAssets", path: "Sources/Lab/BuiltinAssets"),
+        module(.lab, "SettingsFiles", ["Primitives", "Workloads", "BuiltinAssets", yams]),
         module(
             .lab, "Comparison",
             [
                 "Primitives", "FileAPI", "FileService", "FileTrace", "Catalog", "Placement", "Workloads", "Reports", "Simulation",
-                "BuiltinAssets", nioCore, yams,
+                "SettingsFiles", nioCore,
             ]),
         core(
             .lab, "StorageSimulation",
@@ -230,13 +231,13 @@ let package = Package(
         tool(
             "LocalCluster",
             [
-                "Primitives", "FileAPI", "APISchema", "NodeAPI", "Transport", "APIClient", "Workloads", "Comparison", "Console",
+                "Primitives", "FileAPI", "APISchema", "NodeAPI", "Transport", "APIClient", "Workloads", "SettingsFiles", "Console",
                 "PacketRouter", "S3Client", "Encryption", yams,
             ]),
         tool(
             "FileCommands",
             [
-                "CLinux", "Primitives", "FileAPI", "APISchema", "FileService", "APIClient", "Workloads", "Reports", "Comparison", "Console",
+                "CLinux", "Primitives", "FileAPI", "APISchema", "FileService", "APIClient", "Workloads", "SettingsFiles", "Console",
                 "LocalCluster", nioCore,
             ]),
         tool("Transfers", ["Primitives", "FileAPI", "FileService", "APIClient", "S3Client", "Console", nioCore, nioPosix]),
@@ -266,7 +267,8 @@ let package = Package(
             "Experiments",
             [
                 "Primitives", "FileAPI", "APISchema", "FileService", "FileTrace", "Storage", "APIClient", "FUSEMount", "Workloads",
-                "Reports", "Simulation", "Comparison", "StorageSimulation", "Console", "LocalCluster", "MountHost", "NodeAPI",
+                "Reports", "Simulation", "Comparison", "SettingsFiles", "StorageSimulation", "Console", "LocalCluster", "MountHost",
+                "NodeAPI",
                 "NodeRuntime", nioCore, yams,
             ]),
         tool(
@@ -285,7 +287,7 @@ let package = Package(
             "NodeServer",
             [
                 "CLinux", "Primitives", "FileAPI", "APISchema", "NodeAPI", "Transport", "NodeRuntime", "APIClient", "HTTPAPI", "NFSServer",
-                "Storage", "S3Client", "S3Gateway", "Workloads", "Comparison", "Console", "LocalCluster", logging, yams,
+                "Storage", "S3Client", "S3Gateway", "Workloads", "SettingsFiles", "Console", "LocalCluster", logging, yams,
             ]),
         tool(
             "Diagnostics",
@@ -299,7 +301,8 @@ let package = Package(
             name: "atoll",
             dependencies: [
                 "Primitives", "FileAPI", "APISchema", "FileService", "Namespace", "NodeCore", "NodeAPI", "Storage", "Transport",
-                "NodeRuntime", "APIClient", "AtollClient", "FUSEMount", "Workloads", "Reports", "Simulation", "Comparison", "Console",
+                "NodeRuntime", "APIClient", "AtollClient", "FUSEMount", "Workloads", "Reports", "Simulation", "Comparison", "SettingsFiles",
+                "Console",
                 "LocalCluster", "FileCommands", "MountHost", "Experiments", "Benchmarks", "NodeServer", "Diagnostics", "Backup", "CCommit",
                 "CSIDriver", "MountChecker", "BucketImport", arguments,
             ],
@@ -343,7 +346,7 @@ let package = Package(
                 httpTypes, logging,
                 nioCore, nioHTTP1, nioPosix,
             ]),
-        tests("NFSProtocol", ["Primitives", "FileAPI", "Namespace", "FileServer", "Workloads", "Simulation", "Comparison"]),
+        tests("NFSProtocol", ["Primitives", "FileAPI", "Namespace", "FileServer", "Workloads", "Simulation", "SettingsFiles"]),
         tests("NFSServer", ["Primitives", "FileAPI", "FileService", "Catalog", "NodeAPI", "Transport", logging, nioCore, nioPosix]),
         tests("Workloads", ["Primitives", "FileAPI", "FileTrace"]),
         tests("Reports", ["Primitives", "Workloads"]),
@@ -351,14 +354,16 @@ let package = Package(
             "Simulation",
             [
                 "Primitives", "FileAPI", "Catalog", "Consensus", "Membership", "NodeCore", "Workloads", "Reports", "Comparison",
-                "StorageSimulation",
+                "SettingsFiles", "StorageSimulation",
             ]),
-        tests("Comparison", ["Primitives", "FileAPI", "FileService", "FileTrace", "Workloads", "Reports", "Simulation", nioCore]),
+        tests(
+            "Comparison",
+            ["Primitives", "FileAPI", "FileService", "FileTrace", "Workloads", "Reports", "Simulation", "SettingsFiles", nioCore]),
         tests(
             "StorageSimulation",
             [
                 "Primitives", "Chunks", "Consensus", "Namespace", "NodeCore", "Storage", "ReplicaStorage", "Workloads", "Simulation",
-                "Comparison",
+                "SettingsFiles",
             ]),
         tests("CSIDriver", ["Primitives", "APISchema"]),
         tests("PacketRouter", ["Primitives", "Transport"]),

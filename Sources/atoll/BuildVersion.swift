@@ -1,10 +1,10 @@
 import CCommit
-import Console
+import Primitives
 
-/// The output of `--version`, such as `0.1.0 (abc1234)`. JSON fields and version comparisons use `AtollVersion.text`.
+/// The output of `--version`, such as `0.2.0 (abc1234)`. JSON fields and version comparisons use `Release.number`.
 enum BuildVersion {
     static var text: String {
         let commit = String(cString: atoll_commit())
-        return commit.isEmpty ? AtollVersion.text : "\(AtollVersion.text) (\(commit))"
+        return commit.isEmpty ? Release.number : "\(Release.number) (\(commit))"
     }
 }

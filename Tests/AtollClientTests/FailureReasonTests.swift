@@ -3,7 +3,7 @@ import FileAPI
 import Primitives
 import Testing
 
-/// Released programs compare these texts, and so does this one when it receives a failure. Do not change them.
+/// A failure carries its reason as a code. In the released form, these texts stand for the reasons, and must not change.
 @Suite struct FailureReasonTests {
     private static let volume = FilesystemID(kind: .volume, high: 1, low: 2)
 
@@ -18,16 +18,10 @@ import Testing
     private static let pinned: [(FileFailure.Reason, FileFailure)] = [
         (.tokenRejected, failure(.permissionDenied, object: "API")),
         (.otherToken, failure(.permissionDenied, object: "session 7")),
-        (.missingRoute, failure(.notFound, cause: "there is no such route")),
         (.malformedRequest, failure(.invalid, hint: "see /v1/openapi.json")),
-        (.unanswered, failure(.unavailable, operation: "POST")),
-        (.tlsRefused, failure(.unavailable, cause: "TLS handshake with a:1 failed")),
-        (.needsLocalCluster, failure(.unavailable, hint: "start one with `atoll up`")),
         (.sessionEnded, failure(.badHandle, object: "session 7")),
-        (.badSession, failure(.badHandle, object: "session")),
         (.sessionReplaced, failure(.badHandle, cause: "a successor has replaced it")),
         (.sessionMoved, failure(.stale, cause: "the session has moved to another version")),
-        (.noExport, failure(.stale, operation: "open a session for NFS")),
         (.lockLost, failure(.ioError, cause: "its lock was lost because the lease expired")),
         (.recall, failure(.busy, operation: "recall")),
         (.writesLost, failure(.ioError, cause: "the server has changed and lost writes that were not committed")),
@@ -42,38 +36,51 @@ import Testing
         (.versionNotKept, failure(.notFound, hint: "see its history")),
         (.missingEnvironment, failure(.notFound, object: "environment dev")),
         (.nameTaken, failure(.exists, hint: "choose another name, or delete it with `atoll volume delete a`")),
-        (.inTrash(volume), failure(.notFound, hint: "`atoll volume undelete \(volume)` restores it")),
-        (.beingCloned(label: "a"), failure(.busy, object: "'a'")),
-        (.staleInode(InodeID(7)), failure(.stale, object: "i7")),
-        (.inOpenSession, failure(.notFound, operation: "open session")),
-        (.inRead, failure(.unavailable, operation: "read")),
-        (.inCommit, failure(.conflict, operation: "commit")),
-        (.inSurvey, failure(.timedOut, operation: "survey")),
-        (.inMount, failure(.ioError, operation: "mount")),
-        (.ofCatalog, failure(.timedOut, object: "catalog")),
-        (.of(volume), failure(.notFound, object: "\(volume)")),
-        (.within(volume), failure(.notFound, object: "v3 in \(volume)")),
+        (.inTrash, failure(.notFound, hint: "`atoll volume undelete \(volume)` restores it")),
+        (.beingCloned, failure(.busy, cause: "it is still being cloned from its source")),
+        (.invalidName, failure(.invalid, cause: "Invalid Volume name: '/'")),
+        (.unknownRegion, failure(.notFound, cause: "unknown region 'x'")),
     ]
 
-    @Test func reasonsSurviveBothEncodings() throws {
+    @Test(arguments: FileFailure.Reason.allCases.map(Optional.some) + [nil])
+    func aReasonSurvivesBothEncodingsWhateverTheText(reason: FileFailure.Reason?) throws {
+        let failure = FileFailure(.badHandle, operation: "use", object: "session 7", cause: "any text", reason: reason)
+        var json = JSONWriter()
+        failure.write(to: &json)
+        #expect(FileFailure(json: try JSONParser.parse(json.bytes))?.reason == reason)
+        #expect(try FileFailure(xdr: failure.encodingReason(true).xdrBytes).reason == reason)
+    }
+
+    @Test func reasonsKeepTheirNumbers() {
+        func word(_ reason: FileFailure.Reason?) -> [UInt8] {
+            Array(FileFailure(.ioError, operation: "", object: "", cause: "", reason: reason).encodingReason(true).xdrBytes.prefix(4))
+        }
+        #expect(
+            [nil, .tokenRejected, .lockLost, .unknownRegion].map(word) == [[0, 1, 0, 5], [0, 2, 0, 5], [0, 11, 0, 5], [0, 25, 0, 5]])
+        #expect(FileFailure.throttled.xdrBytes.prefix(4) == [0, 0, 0, 204], "the results of log entries keep the released form")
+    }
+
+    @Test func theReleasedFormGivesItsReason() throws {
         for (reason, failure) in Self.pinned {
-            #expect(failure.has(reason), "\(reason)")
-            #expect(!Self.failure(failure.code).has(reason), "\(reason)")
             var json = JSONWriter()
             failure.write(to: &json)
-            let decoded = [try FileFailure(xdr: failure.xdrBytes), try #require(FileFailure(json: try JSONParser.parse(json.bytes)))]
-            for copy in decoded { #expect(copy.has(reason) && copy == failure && copy.hashValue == failure.hashValue, "\(reason)") }
+            let released = String(decoding: json.bytes, as: UTF8.self).replacing(#""reason":null,"#, with: "")
+            #expect(FileFailure(json: try JSONParser.parse(Array(released.utf8)))?.reason == reason)
+            #expect(try FileFailure(xdr: failure.xdrBytes).reason == reason)
+            #expect(try FileFailure(xdr: Self.failure(failure.code).xdrBytes).reason == nil)
         }
     }
 
-    @Test func constructorsGiveTheirReasons() {
+    @Test func constructorsGiveTheirReasons() throws {
         #expect(FileFailure.moved(.statistics).has(.sessionMoved))
         #expect(FileFailure.delegated(.root).has(.recall))
         #expect(FileFailure.replaced(SessionID(7)).has(.sessionReplaced))
         #expect(FileFailure.replaced(SessionID(7)).has(.sessionEnded))
         #expect(FileFailure.throttled.has(.repairThrottled))
         #expect(Self.failure(.notFound).withoutSession.has(.noExport))
-        #expect(Self.failure(.noSpace, cause: FileFailure.Wording.diskFull).has(.diskFull))
+        for failure in [FileFailure.moved(.statistics), .delegated(.root), .replaced(SessionID(7)), .throttled] {
+            #expect(try FileFailure(xdr: failure.xdrBytes).reason == failure.reason)
+        }
     }
 
     @Test func quotaErrorsNameTheirLimit() throws {

@@ -180,8 +180,9 @@ extension FakeCluster.State {
 
     private mutating func perform(_ operation: FileOperation, _ body: [UInt8], _ id: UInt64, _ node: Int) throws -> [UInt8] {
         guard var session = nodes[node].sessions[id] else {
-            throw FileFailure(.badHandle, operation: "perform", object: "session \(id)", cause: "it has ended")
+            throw FileFailure(.badHandle, operation: "perform", object: "session \(id)", cause: "it has ended", reason: .sessionEnded)
         }
+        if case .sequenced(let change, _) = operation { return try perform(change, body, id, node) }
         if stalls?(operation) == true {
             stalled += 1
             throw FakeVolume.failure(.overloaded)

@@ -1,6 +1,7 @@
 import Comparison
 import Primitives
 import Reports
+import SettingsFiles
 import Synchronization
 import Testing
 import Workloads

@@ -2,6 +2,7 @@ import Comparison
 import FileTrace
 import Foundation
 import Primitives
+import SettingsFiles
 import Simulation
 import Testing
 import Workloads

@@ -1,5 +1,6 @@
 import Comparison
 import Foundation
+import SettingsFiles
 import Testing
 import Workloads
 

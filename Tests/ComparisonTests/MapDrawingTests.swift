@@ -1,6 +1,7 @@
 import Comparison
 import Foundation
 import Reports
+import SettingsFiles
 import Testing
 
 /// The maps of the reports, with all of their regions at once: what is written in them can be read.

@@ -1,5 +1,6 @@
 import Comparison
 import Primitives
+import SettingsFiles
 import Testing
 import Workloads
 

@@ -1,6 +1,7 @@
 import Comparison
 import Primitives
 import Reports
+import SettingsFiles
 import Testing
 import Workloads
 

@@ -6,6 +6,7 @@ import Testing
 import Workloads
 
 @testable import Comparison
+@testable import SettingsFiles
 
 /// Recordings of mounts, in the current version and in version 3.
 @Suite struct RecordingFileTests {

@@ -2,6 +2,7 @@ import Comparison
 import FileTrace
 import Primitives
 import Reports
+import SettingsFiles
 import Testing
 import Workloads
 

@@ -2,6 +2,7 @@ import Comparison
 import FileTrace
 import Foundation
 import Primitives
+import SettingsFiles
 import Testing
 import Workloads
 

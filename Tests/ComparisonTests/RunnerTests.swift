@@ -3,6 +3,7 @@ import FileAPI
 import Foundation
 import Primitives
 import Reports
+import SettingsFiles
 import Synchronization
 import Testing
 import Workloads

@@ -1,6 +1,7 @@
 import Comparison
 import Foundation
 import Primitives
+import SettingsFiles
 import Testing
 import Workloads
 

@@ -145,7 +145,7 @@ private final class RecordingVolume: MountableSession {
         #expect(node.requests("list") == 2 && session.current.epoch == before + 1)
     }
 
-    @Test func anOlderNodeGetsEveryRequest() async throws {
+    @Test func aSessionInDoubtGetsEveryRequest() async throws {
         node.state.withLock { $0.snapshot.acceptsBatches = false }
         for _ in 0..<3 { _ = await stat("absent") }
         _ = try await create("new")

@@ -138,7 +138,7 @@ extension Fixture {
         try await Fixture.run { fixture in
             let volume = try await fixture.regionalVolume()
             let layouts = try await fixture.locate(in: volume.id, as: asAdministrator ? Fixture.token : volume.secret)
-            let holders = try #require(fixture.client.holderReads())
+            let holders = try #require(fixture.client.directReadClient())
             defer { holders.shutdown() }
             let found = try await holders.locate { () async throws(FileFailure) -> FileValue in .layouts(layouts) }
             let file = try #require(found[0])

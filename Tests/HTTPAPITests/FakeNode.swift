@@ -148,7 +148,8 @@ final class FakeNode: NodeService {
         return try state.withLock { state throws(FileFailure) in
             guard var current = state.sessions[session] else {
                 throw FileFailure(
-                    .badHandle, operation: "perform", object: "session \(session.rawValue)", cause: "it has ended", hint: "open a new one")
+                    .badHandle, operation: "perform", object: "session \(session.rawValue)", cause: "it has ended", hint: "open a new one",
+                    reason: .sessionEnded)
             }
             defer { state.sessions[session] = current }
             var data: ByteBuffer?

@@ -172,9 +172,9 @@ extension Fixture {
         }
     }
 
-    /// A node of an older program is asked once, and served by requests of their own.
-    @Test func anOlderNode() async throws {
-        let node = try await OlderNode.start()
+    /// A proxy may not pass an upgrade on. The client asks once, and then sends each operation as a request.
+    @Test func withoutAnUpgradeOperationsAreRequests() async throws {
+        let node = try await PlainHTTPServer.start()
         var options = APIClientOptions(connectTimeout: .seconds(30), retryFor: .zero)
         options.streamsOperations = true
         let client = APIClient(address: "127.0.0.1:\(node.port)", token: "t", options: options)

@@ -37,12 +37,6 @@ import Testing
         }
     }
 
-    @Test(arguments: [UInt32(1_000), UInt32(20)]) func anOlderNodePromisesNoUndo(count: UInt32) throws {
-        let retention = try Retention(json: try JSONParser.parse(Array(#"{"kept_versions":\#(count),"kept_age_s":null}"#.utf8)))
-        #expect(retention.isHardLimit == (count == 20))
-        #expect(retention.undoSeconds == nil)
-    }
-
     /// The fake node cannot configure a volume.
     @Test func aVolumeWhoseAgeLimitCannotBeSetIsRemoved() async throws {
         try await Fixture.run { fixture in

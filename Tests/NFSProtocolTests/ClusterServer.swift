@@ -1,6 +1,6 @@
-import Comparison
 import NFSProtocol
 import Primitives
+import SettingsFiles
 import Simulation
 import TestSupport
 import Workloads

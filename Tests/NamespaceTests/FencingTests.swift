@@ -12,16 +12,14 @@ import Testing
     /// One version is kept, so that only pins keep the others.
     init() throws {
         volume = NamespaceState(settings: NamespaceSettings(salt: 1, versionsKept: 1, conflictsKept: 2), time: WallTime(nanoseconds: 0))
-        var first = Session(volume, "first", seed: 1, incremental: true)
+        var first = Session(volume, "first", seed: 1, stableNumbers: true)
         for path in ["top/app/db", "top/app/log", "top/app/deep/er/file", "top/other/file"] { first.put(path, "first", 1) }
         try first.commit(&volume, 2)
         volume.hold([volume.version], pruningAt: nil)
     }
 
     private func session(_ seed: UInt64) -> Session {
-        var session = Session(volume, "s\(seed)", seed: seed, incremental: true)
-        session.form = .separating
-        return session
+        Session(volume, "s\(seed)", seed: seed, stableNumbers: true)
     }
 
     private func listing(_ tree: NamespaceTree) -> String { "\(NamespaceMergeTests.listing(tree))" }

@@ -37,7 +37,7 @@ import Testing
 
     /// A session that has committed `log`: a few inline bytes, then `count` extents of 100 bytes from offset 100.
     private func logWriter(_ volume: inout NamespaceState, count: UInt64) throws -> Session {
-        var session = Session(volume, "x", seed: 1, incremental: true)
+        var session = Session(volume, "x", seed: 1, stableNumbers: true)
         session.put("log", "header", 1)
         try write((1...count).map { extent($0 * 100, 100, 2) }, &session, 2)
         try session.commit(&volume, 3)
@@ -110,7 +110,7 @@ import Testing
         let changes = session.changes(for: volume)
         try #require(changes.patches.count == 1)
 
-        var other = Session(volume, "y", seed: 2, incremental: true)
+        var other = Session(volume, "y", seed: 2, stableNumbers: true)
         switch interference {
         case .overwrite: try write([extent(700, 100, 7)], &other, 7)
         case .remove: try other.remove("log", 7)
@@ -155,8 +155,8 @@ import Testing
 
     @Test func newObjectsKeepTheirNumberUnlessItIsInUse() throws {
         var volume = empty()
-        var first = Session(volume, "x", seed: 1, incremental: true)
-        var twin = Session(volume, "y", seed: 1, incremental: true)
+        var first = Session(volume, "x", seed: 1, stableNumbers: true)
+        var twin = Session(volume, "y", seed: 1, stableNumbers: true)
         first.put("d/file", "1", 1)
         try first.commit(&volume, 1)
         for path in ["d", "d/file"] {
@@ -176,8 +176,8 @@ import Testing
 
     @Test func theOriginalFormAllocatesNumbersAndStampsTimes() throws {
         var volume = empty()
-        var session = Session(volume, "x", seed: 1)
-        session.staged.startStableNumbers(seed: 1)
+        var session = Session(volume, "x", seed: 1, stableNumbers: true)
+        session.form = .original
         session.put("file", "1", 1)
         try session.commit(&volume, 2)
         let file = try find("file", in: volume.tree)
@@ -186,7 +186,7 @@ import Testing
 
     @Test func theTableOfPublishedObjectsGrowsByCommitsNotByFiles() throws {
         var volume = empty()
-        var session = Session(volume, "x", seed: 1, incremental: true)
+        var session = Session(volume, "x", seed: 1, stableNumbers: true)
         for round in Int64(1)...3 {
             for index in 0..<40 { session.put("\(round)/\(index)", "x", round) }
             try session.commit(&volume, round)
@@ -209,7 +209,7 @@ import Testing
 
     @Test(arguments: 0..<20) func aloneTheVolumeHasTheTimesThatTheSessionSaw(seed: UInt64) throws {
         var (volume, now) = (empty(), Int64(1))
-        var session = Session(volume, "x", seed: seed, incremental: true)
+        var session = Session(volume, "x", seed: seed, stableNumbers: true)
         for round in 0..<8 {
             session.change(10, &now)
             session.put("round", "\(round)", now + 1)
@@ -221,7 +221,7 @@ import Testing
 
     @Test func aDirectoryThatAnotherSessionChangedGetsTheTimeOfTheCommit() throws {
         var volume = empty()
-        var (one, other) = (Session(volume, "x", seed: 1, incremental: true), Session(volume, "y", seed: 2, incremental: true))
+        var (one, other) = (Session(volume, "x", seed: 1, stableNumbers: true), Session(volume, "y", seed: 2, stableNumbers: true))
         other.put("theirs", "1", 1)
         one.put("ours", "2", 2)
         try other.commit(&volume, 3)
@@ -243,7 +243,7 @@ import Testing
     /// Caches identify a state by its counter and change time, and the time no longer differs.
     @Test func theChangeCounterExceedsThoseThatTheSessionShowed() throws {
         var volume = empty()
-        var session = Session(volume, "x", seed: 1, incremental: true)
+        var session = Session(volume, "x", seed: 1, stableNumbers: true)
         session.put("log", "", 1)
         for index in UInt64(1)...3 { try write([extent(index * 100, 100, 1)], &session, 1) }
         try session.commit(&volume, 1)

@@ -1,6 +1,7 @@
-import Namespace
 import Primitives
 import TestSupport
+
+@testable import Namespace
 
 /// Runs the commands of a script against a file system and its sessions. After every operation it
 /// checks the invariants, that the wire form says the same, that a second replica agrees, and that
@@ -16,6 +17,8 @@ final class Interpreter {
     var replica = NamespaceState(settings: NamespaceSettings(salt: 1), time: WallTime(nanoseconds: 0))
     var sessions: [String: Session] = [:]
     var clock: Int64 = 0
+    /// Any other than `byPath` replays the commits of an earlier release.
+    var form = VolumeChanges.Form.byPath
     /// What must not be: it shows in the output of the command.
     private var problems: [String] = []
 
@@ -125,9 +128,16 @@ final class Interpreter {
             message: command.value("message") ?? "")
     }
 
+    private func changes(of session: Session) -> VolumeChanges {
+        guard form != .byPath else {
+            return PublishedObjects().changes(base: session.base, staged: session.staged.tree, version: session.version, latest: state.tree)
+        }
+        return .between(base: session.base, staged: session.staged.tree, version: session.version, form: form) { !$0.isProvisional }
+    }
+
     private func changes(_ command: ScriptCommand) throws -> String {
         let session = sessions[command.arguments[0].key]!
-        let changes = VolumeChanges.between(base: session.base, staged: session.staged.tree, version: session.version)
+        let changes = changes(of: session)
         let decoded = try VolumeChanges(xdr: changes.xdrBytes)
         require(decoded == changes, "the wire form of the changes says something else")
         return Describe.changes(changes)
@@ -136,8 +146,10 @@ final class Interpreter {
     private func commit(_ command: ScriptCommand) throws -> String {
         let name = command.arguments[0].key
         let session = sessions[name]!
-        let changes = VolumeChanges.between(base: session.base, staged: session.staged.tree, version: session.version)
-        let result = apply(.commitChanges(changes, info(command)))
+        let changes = changes(of: session)
+        var info = info(command)
+        if form == .byPath { info.flags.insert(.keepsFilesApart) }
+        let result = apply(.commitChanges(changes, info))
         if result.error == nil { sessions[name] = nil }
         return Describe.result(result)
     }

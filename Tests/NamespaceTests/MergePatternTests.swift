@@ -12,9 +12,9 @@ import Testing
         init(_ start: [PathCall] = [], versionsKept: UInt32 = 100, conflictsKept: UInt32 = 100) throws {
             let settings = NamespaceSettings(salt: 1, versionsKept: versionsKept, conflictsKept: conflictsKept)
             volume = NamespaceState(settings: settings, time: WallTime(nanoseconds: 0))
-            sessions = [.init(volume, "", seed: 9, incremental: true)]
+            sessions = [.init(volume, "", seed: 9, stableNumbers: true)]
             try commit(0, start)
-            sessions = (0..<3).map { .init(volume, "", seed: $0, incremental: true) }
+            sessions = (0..<3).map { .init(volume, "", seed: $0, stableNumbers: true) }
         }
 
         mutating func stage(_ host: Int, _ calls: [PathCall]) throws {
@@ -25,7 +25,6 @@ import Testing
         @discardableResult
         mutating func commit(_ host: Int, _ calls: [PathCall] = []) throws -> [ConflictReason] {
             try stage(host, calls)
-            sessions[host].form = .byPath
             return try sessions[host].commit(&volume, time).conflicts.map(\.reason)
         }
 

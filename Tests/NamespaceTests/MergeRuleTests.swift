@@ -49,11 +49,11 @@ import Testing
         for round in 0..<24 {
             let host = generator.below(3)
             if generator.below(3) == 0 { sessions[host] = nil }
-            var session = sessions[host] ?? .init(volume, "", seed: seed * 100 + UInt64(round), incremental: true)
+            var session = sessions[host] ?? .init(volume, "", seed: seed * 100 + UInt64(round), stableNumbers: true)
             session.form = form
             // Some hosts load the volume now, and commit only after others have.
             for other in 0..<3 where sessions[other] == nil && other != host {
-                sessions[other] = .init(volume, "", seed: seed * 100 + UInt64(round + 25 * (other + 1)), incremental: true)
+                sessions[other] = .init(volume, "", seed: seed * 100 + UInt64(round + 25 * (other + 1)), stableNumbers: true)
             }
             let seen = try PlainTree(session.staged.tree)
             var calls = PathCalls(on: seen, undoes: undoes)

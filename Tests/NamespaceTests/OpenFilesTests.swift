@@ -34,7 +34,6 @@ import Testing
             let carried = try state.restaging(
                 session, since: published, base: base, commit: commit.renumbering, context: CommandContext(time: time))
             carried.session.checkInvariants()
-            #expect(carried.conflicts.isEmpty)
             #expect(
                 NamespaceMergeTests.listing(carried.session.tree) == NamespaceMergeTests.listing(session.tree),
                 "seed \(seed), round \(round)")

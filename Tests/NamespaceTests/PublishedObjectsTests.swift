@@ -9,21 +9,22 @@ import Testing
         var base: NamespaceTree
         var version: VersionID
         var published = PublishedObjects()
-        var own: [VersionID] = []
         var writer: NamespaceMergeTests.Writer
-        var form: VolumeChanges.Form
+        /// Another one than `byPath` stands for a commit of an earlier release.
+        var form = VolumeChanges.Form.byPath
+        let hasStableNumbers: Bool
 
-        init(_ volume: NamespaceState, _ name: String, seed: UInt64, on tree: NamespaceTree? = nil, incremental: Bool = false) {
-            form = incremental ? .incremental : .original
+        init(_ volume: NamespaceState, _ name: String, seed: UInt64, on tree: NamespaceTree? = nil, stableNumbers: Bool = false) {
+            hasStableNumbers = stableNumbers
             staged = volume.session(on: tree)
-            if incremental { staged.startStableNumbers(seed: seed) }
+            if stableNumbers { staged.startStableNumbers(seed: seed) }
             (base, version) = (staged.tree, volume.version)
             writer = NamespaceMergeTests.Writer(generator: SeededGenerator(seed: seed), name: name)
         }
 
         mutating func change(_ times: Int, _ now: inout Int64) {
             // Enough new objects for the first commit to be recorded without a row for each.
-            if form != .original, writer.count == 0 { for index in 0..<16 { put("\(writer.name)-\(index)", "", now) } }
+            if hasStableNumbers, writer.count == 0 { for index in 0..<16 { put("\(writer.name)-\(index)", "", now) } }
             for _ in 0..<times {
                 now += 1
                 writer.change(&staged, now)
@@ -42,7 +43,9 @@ import Testing
         }
 
         func changes(for volume: NamespaceState) -> VolumeChanges {
-            var changes = published.changes(base: base, staged: staged.tree, version: version, latest: volume.tree, form: form)
+            var changes = published.changes(base: base, staged: staged.tree, version: version, latest: volume.tree)
+            changes.form = form
+            if form == .original { changes.times = [] }
             changes.patchContent(against: volume.tree)
             return changes
         }
@@ -52,14 +55,15 @@ import Testing
         mutating func commit(_ volume: inout NamespaceState, _ now: Int64) throws -> (conflicts: [ConflictRecord], stayed: Bool) {
             let changes = try VolumeChanges(xdr: changes(for: volume).xdrBytes)
             if changes.isEmpty { return ([], true) }
-            let reply = try volume.apply(.commitChanges(changes, CommitInfo()), context: CommandContext(time: WallTime(nanoseconds: now)))
+            var info = CommitInfo()
+            if form == .byPath { info.flags.insert(.keepsFilesApart) }
+            let reply = try volume.apply(.commitChanges(changes, info), context: CommandContext(time: WallTime(nanoseconds: now)))
                 .get()
             guard case .committed(let commit) = reply else { throw NamespaceError(.invalid, object: "", cause: "no commit") }
             volume.checkInvariants()
             let stayed = published.record(commit, base: base, published: staged.tree, result: volume.tree)
             if !stayed { (staged, published) = (volume.session(after: staged), PublishedObjects()) }
             (base, version) = (staged.tree, commit.version)
-            own.append(commit.version)
             return (commit.conflicts, stayed)
         }
     }
@@ -70,7 +74,7 @@ import Testing
 
     @Test(arguments: 0..<80) func aloneEveryCommitIsExactAndWithoutConflicts(seed: UInt64) throws {
         var (volume, now) = (empty(seed), Int64(0))
-        var session = Session(volume, "x", seed: seed, incremental: seed >= 60)
+        var session = Session(volume, "x", seed: seed, stableNumbers: seed >= 60)
         for round in 0..<12 {
             session.change(8, &now)
             let (conflicts, stayed) = try session.commit(&volume, now)
@@ -83,8 +87,7 @@ import Testing
     /// next, and what it displaces of the others' newer work is in a conflict.
     @Test(arguments: 0..<800) func nothingIsLostSilently(seed: UInt64) throws {
         var (volume, now) = (empty(seed), Int64(0))
-        var sessions = ["x", "y", "z"].enumerated().map { Session(volume, $1, seed: seed * 3 + UInt64($0), incremental: seed >= 200) }
-        for index in sessions.indices where seed >= 500 { sessions[index].form = .separating }
+        var sessions = ["x", "y", "z"].enumerated().map { Session(volume, $1, seed: seed * 3 + UInt64($0), stableNumbers: seed >= 200) }
         for round in 0..<18 {
             let index = round % 3
             let seen = NamespaceMergeTests.tokens(sessions[index].base)
@@ -98,10 +101,11 @@ import Testing
             let kept = conflicts.compactMap(\.losing).flatMap { NamespaceMergeTests.tokens(before.tree, below: $0.id) }
             let lost = NamespaceMergeTests.tokens(before.tree).filter { !after.contains($0) && !seen.contains($0) && !kept.contains($0) }
             #expect(lost == [], "round \(round)")
-            // After a reload, the volume's objects would be shown under these numbers. None may be another's own.
+            // After a reload, the volume's objects would be shown under these numbers. None may be a directory's own: only a file
+            // then gets a fresh number (`VolumeSession.move`).
             for entry in sessions[index].published.renumbering(into: volume.tree) where seed >= 200 {
                 let shown = InodeID(entry.provisional.rawValue & ~(1 << 63))
-                #expect(shown == entry.real || volume.tree.inode(shown) == nil, "round \(round)")
+                #expect(shown == entry.real || volume.tree.inode(shown)?.isDirectory != true, "round \(round)")
             }
         }
     }
@@ -125,11 +129,11 @@ import Testing
 
     @Test(arguments: [false, true]) func aSessionStaysWhenItsNewDirectoryIsOneThatAnotherRenamed(madeIt: Bool) throws {
         var volume = empty()
-        var first = Session(volume, "w", seed: 1, incremental: true)
+        var first = Session(volume, "w", seed: 1, stableNumbers: true)
         first.put("tmp/deep/old", "old", 1)
         try first.commit(&volume, 1)
-        var job = madeIt ? first : Session(volume, "x", seed: 2, incremental: true)
-        var other = Session(volume, "y", seed: 3, incremental: true)
+        var job = madeIt ? first : Session(volume, "x", seed: 2, stableNumbers: true)
+        var other = Session(volume, "y", seed: 3, stableNumbers: true)
         let (from, to) = (EntryName(directory: .root, name: Array("tmp".utf8)), EntryName(directory: .root, name: Array("out".utf8)))
         let context = CommandContext(time: WallTime(nanoseconds: 2))
         #expect(other.staged.apply(.rename(from: from, to: to, how: .replace), context: context).error == nil)
@@ -156,7 +160,7 @@ import Testing
         }
     }
 
-    @Test func aRenamedDirectoryThatAnotherDeletedIsPublished() throws {
+    @Test func aRenameOfADirectoryThatAnotherDeletedIsAConflict() throws {
         var volume = empty()
         var job = Session(volume, "x", seed: 1)
         job.put("d/file", "1", 1)
@@ -169,33 +173,7 @@ import Testing
         let (from, to) = (EntryName(directory: .root, name: Array("d".utf8)), EntryName(directory: .root, name: Array("e".utf8)))
         let context = CommandContext(time: WallTime(nanoseconds: 4))
         #expect(job.staged.apply(.rename(from: from, to: to, how: .replace), context: context).error == nil)
-        #expect(try job.commit(&volume, 4).conflicts.map(\.reason) == [.editedAfterDelete])
-        #expect(volume.tree.entry(.root, to.name)?.type == .directory)
-    }
-
-    /// Another node rebuilds the view from history, and the session goes on there without meeting its own commits.
-    @Test(arguments: 0..<80) func aViewIsRebuiltFromHistory(seed: UInt64) throws {
-        var (volume, now) = (empty(seed), Int64(0))
-        var first = Session(volume, "w", seed: seed &+ 1_000)
-        first.change(20, &now)
-        first.put("input/1", "input", now)
-        try first.commit(&volume, now)
-        let snapshot = volume.version
-        var job = Session(volume, "x", seed: seed, incremental: seed >= 60)
-        for round in 0..<5 {
-            var other = Session(volume, "y", seed: 0)
-            if round == 0 { try other.remove("input", now) }
-            other.put("theirs/\(round)", "theirs", now)
-            try other.commit(&volume, now)
-            job.change(8, &now)
-            #expect(try job.commit(&volume, now).conflicts.isEmpty)
-        }
-        let view = try volume.tree(at: snapshot, adding: job.own)
-        #expect(NamespaceMergeTests.listing(view) == NamespaceMergeTests.listing(job.staged.tree))
-        var successor = Session(volume, "z", seed: seed &+ 2_000, on: view, incremental: seed >= 60)
-        successor.change(12, &now)
-        #expect(try successor.commit(&volume, now).conflicts.isEmpty)
-        let expected = NamespaceMergeTests.tokens(successor.staged.tree).filter { $0 != "input" } + ["theirs"]
-        #expect(NamespaceMergeTests.tokens(volume.tree) == expected.sorted())
+        #expect(try job.commit(&volume, 4).conflicts.map(\.reason) == [.notRenamed])
+        #expect(volume.tree.entry(.root, to.name) == nil)
     }
 }

@@ -27,8 +27,7 @@ import Testing
         var time: Int64 = 0
         func commit(_ calls: [PathCall], on loaded: NamespaceState) throws -> [ConflictReason] {
             time += 1
-            var session = PublishedObjectsTests.Session(loaded, "", seed: UInt64(time), incremental: true)
-            session.form = .byPath
+            var session = PublishedObjectsTests.Session(loaded, "", seed: UInt64(time), stableNumbers: true)
             for call in calls { try session.staged.perform(call, at: time) }
             let changes = session.changes(for: volume)
             let reply = try volume.apply(.commitChanges(changes, info), context: CommandContext(time: WallTime(nanoseconds: time))).get()

@@ -1,4 +1,5 @@
 import Foundation
+import Namespace
 import TestSupport
 import Testing
 
@@ -9,5 +10,13 @@ import Testing
         #expect(differences.isEmpty, "\(differences.joined(separator: "\n"))")
     }
 
-    @Test func thereAreScripts() { #expect(Script.files().count >= 8) }
+    /// The commits of the first release, whose results must never change.
+    @Test(arguments: Script.files(in: "Scripts/Replay")) func replay(_ file: URL) throws {
+        let interpreter = Interpreter()
+        interpreter.form = .original
+        let differences = try Script.run(file) { command in try interpreter.run(command) }
+        #expect(differences.isEmpty, "\(differences.joined(separator: "\n"))")
+    }
+
+    @Test func thereAreScripts() { #expect(Script.files().count >= 8 && Script.files(in: "Scripts/Replay").count >= 6) }
 }

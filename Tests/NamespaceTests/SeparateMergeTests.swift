@@ -12,12 +12,11 @@ import Testing
     private var later: Session
 
     init() throws {
-        var first = Session(volume, "first", seed: 1, incremental: true)
+        var first = Session(volume, "first", seed: 1, stableNumbers: true)
         for path in ["model", "a/shard-a", "b/shard-b"] { first.put(path, "old", 1) }
         try first.commit(&volume, 2)
-        earlier = Session(volume, "earlier", seed: 2, incremental: true)
-        later = Session(volume, "later", seed: 3, incremental: true)
-        (earlier.form, later.form) = (.separating, .separating)
+        earlier = Session(volume, "earlier", seed: 2, stableNumbers: true)
+        later = Session(volume, "later", seed: 3, stableNumbers: true)
     }
 
     private func change(_ session: inout Session, _ text: String) throws {
@@ -56,8 +55,8 @@ import Testing
     }
 
     @Test(arguments: [
-        ("replace model new", "chmod model", "new 644 0", 0), ("rm model", "chmod model", "missing", 0),
-        ("write model new", "chmod model", "new 600 0", 0), ("chmod model", "write model new", "new 600 0", 1),
+        ("replace model new", "chmod model", "new 600 0", 0), ("rm model", "chmod model", "missing", 1),
+        ("write model new", "chmod model", "new 600 0", 0), ("chmod model", "write model new", "new 600 0", 0),
         ("chown model", "chmod model", "old 600 7", 0), ("write model one", "write model two", "two 644 0", 1),
         ("rm model", "write model new", "new 644 0", 1), ("rm model", "write model old", "old 644 0", 1),
     ])
@@ -77,7 +76,6 @@ import Testing
 
     @Test(arguments: ["write model new", "rm model"]) func aConditionalChmodIsRefused(first: String) throws {
         var (volume, earlier, later) = (volume, earlier, later)
-        later.form = .conditionalSeparating
         try change(&earlier, first)
         try change(&later, "chmod model")
         try earlier.commit(&volume, 2_000)
@@ -87,8 +85,8 @@ import Testing
 
     @Test(arguments: ["mv b out", "mv model out"]) func aDirectoryThatLosesItsNameKeepsItsFiles(second: String) throws {
         let (test, conflicts) = try merge("mv a out", second)
-        #expect(test.describe("out.conflict-v2/shard-a") == "old 644 0")
+        #expect(test.describe(".out.conflict-v2/shard-a") == "old 644 0")
         #expect(test.describe(second == "mv b out" ? "out/shard-b" : "out") == "old 644 0")
-        #expect(conflicts.map(\.reason) == [.directoryMoved] && test.volume.conflictLog.records.count == 1)
+        #expect(conflicts.map(\.reason) == [.directoryHidden] && test.volume.conflictLog.records.count == 1)
     }
 }

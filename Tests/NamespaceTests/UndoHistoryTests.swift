@@ -41,8 +41,7 @@ import Testing
         mutating func commit(put: [String: String] = [:], remove: [String] = []) throws {
             if lastCommit / hour != now / hour { hours.append((files, now)) }
             lastCommit = now
-            var session = PublishedObjectsTests.Session(volume, "job", seed: UInt64(now), incremental: true)
-            session.form = .byPath
+            var session = PublishedObjectsTests.Session(volume, "job", seed: UInt64(now), stableNumbers: true)
             for path in remove {
                 try session.remove(path, now)
                 files = files.filter { !PlainTree.isWithin($0.key, path) }

@@ -17,7 +17,7 @@ import Testing
 
         var replayed = try #require(cluster.hosts[0].state.machine(of: volume)?.files)
         var adopted: [ChunkReference] = []
-        let old = FilesCommand(stamp: nil, at: WallTime(nanoseconds: 0), body: .rebuilt(isClone: false))
+        let old = FilesCommand(stamp: nil, at: WallTime(nanoseconds: 0), body: .rebuilt(isClone: false, skipsClaims: false))
         _ = try replayed.apply(old.xdrBytes, index: 1_000, adopting: &adopted)
         #expect(replayed.namespace.writers.lastClaim == 0)
 

@@ -13,8 +13,8 @@ import Testing
         let cluster: TestCluster
         let volume: FilesystemID
 
-        init(older: [Int] = [], keptVersions: UInt32 = 1_000) throws {
-            let cluster = TestCluster([.init(name: "us", nodes: 3)], roundTrip: { _, _ in 1 }, seed: 5, older: older)
+        init(keptVersions: UInt32 = 1_000) throws {
+            let cluster = TestCluster([.init(name: "us", nodes: 3)], roundTrip: { _, _ in 1 }, seed: 5)
             try #require(cluster.settle())
             self.cluster = cluster
             volume = try cluster.create(.volume, "v", region: "us", on: 0, keptVersions: keptVersions)
@@ -62,8 +62,8 @@ import Testing
         #expect(InodeID.chosenNumbers == (stable.lowerBound | InodeID.provisionalBit)..<(stable.upperBound | InodeID.provisionalBit))
     }
 
-    @Test(arguments: [true, false]) func theFormFollowsTheFeatureLevel(isUpgraded: Bool) throws {
-        let setup = try Setup(older: isUpgraded ? [] : [2])
+    @Test func aCommitLogsOnlyChangedExtentsAndKeepsNumbers() throws {
+        let setup = try Setup()
         let session = try setup.mount()
         let number = try setup.write(0..<100, 1, session)
         _ = try setup.cluster.commit(session, on: 0)
@@ -72,9 +72,9 @@ import Testing
         #expect(try setup.cluster.commit(session, on: 0).conflicts.isEmpty)
         setup.cluster.run(for: .seconds(1))
         let logged: Int = setup.log.dropFirst(entries).reduce(0, +)
-        #expect(isUpgraded ? logged < 2_000 : logged > 5_000, "\(logged) bytes")
+        #expect(logged < 2_000, "\(logged) bytes")
         let tree = try #require(setup.cluster.hosts[0].state.namespace(of: setup.volume)?.tree)
-        #expect(try tree.walk(Array("log".utf8)) == (isUpgraded ? number.committed : InodeID(2)))
+        #expect(try tree.walk(Array("log".utf8)) == number.committed)
         #expect(try setup.extents(tree).count == 101)
     }
 
@@ -111,13 +111,9 @@ import Testing
             try setup.extents(state.namespace(of: setup.volume)?.tree) == setup.extents(state.volumes.clients[winner]?.volume.staged.tree))
     }
 
-    /// An older node keeps the cluster on the earlier rule, which its replica applies.
-    @Test(arguments: [
-        ([], true, false, ["backup", "new"]), ([], true, true, ["backup", "moved", "new"]), ([], false, true, ["moved", "new"]),
-        ([2], true, false, ["new"]),
-    ])
-    func aRenameLeavesTheLinkOfAnotherCommit(older: [Int], links: Bool, renames: Bool, expected: [String]) throws {
-        let setup = try Setup(older: older)
+    @Test(arguments: [(true, false, ["backup", "new"]), (true, true, ["backup", "moved", "new"]), (false, true, ["moved", "new"])])
+    func aRenameLeavesTheLinkOfAnotherCommit(links: Bool, renames: Bool, expected: [String]) throws {
+        let setup = try Setup()
         func commit(_ session: SessionID) throws { _ = try setup.cluster.perform(.commit(CommitOptions()), session, on: 0) }
         let first = try setup.mount()
         try setup.write(0..<1, 1, first)
@@ -135,8 +131,8 @@ import Testing
         #expect(["backup", "log", "moved", "new"].filter { (try? tree.walk(FilePath($0)!, followLast: false).inode) != nil } == expected)
     }
 
-    @Test(arguments: [([], "log"), ([2], "rotated")]) func aConflictHasThePathOfItsLosingVersion(older: [Int], path: String) throws {
-        let setup = try Setup(older: older)
+    @Test func aConflictHasThePathOfItsLosingVersion() throws {
+        let setup = try Setup()
         func commit(_ session: SessionID) throws { _ = try setup.cluster.perform(.commit(CommitOptions()), session, on: 0) }
         let first = try setup.mount()
         try setup.write(0..<1, 1, first)
@@ -148,6 +144,6 @@ import Testing
         try setup.rename("log", to: "rotated", second)
         try commit(second)
         let state = try #require(setup.cluster.hosts[0].state.namespace(of: setup.volume))
-        #expect(state.conflictLog.records.map { String(decoding: $0.path, as: UTF8.self).trimmingPrefix("/") } == [path[...]])
+        #expect(state.conflictLog.records.map { String(decoding: $0.path, as: UTF8.self).trimmingPrefix("/") } == ["log"])
     }
 }

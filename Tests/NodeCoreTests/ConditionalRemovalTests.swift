@@ -18,10 +18,10 @@ import Testing
     }
 
     /// Returns the failure of the later commit.
-    private func race(_ first: FileOperation, _ second: FileOperation, isConditional: Bool = true, hasLink: Bool = false, older: [Int] = [])
+    private func race(_ first: FileOperation, _ second: FileOperation, isConditional: Bool = true, hasLink: Bool = false)
         throws -> FileFailure.Code?
     {
-        let cluster = TestCluster(ClusterTests.world, roundTrip: ClusterTests.roundTrip, seed: 4, older: older)
+        let cluster = TestCluster(ClusterTests.world, roundTrip: ClusterTests.roundTrip, seed: 4)
         try #require(cluster.settle())
         let volume = try cluster.create(.volume, "v", region: "us", on: 0)
         let earlier = try cluster.open(volume, on: 0)
@@ -49,9 +49,5 @@ import Testing
 
     @Test func removalsOfDifferentFilesSucceed() throws {
         #expect(try race(Change.remove.operation, .remove(path: FilePath("queue/other")!, recursive: false)) == nil)
-    }
-
-    @Test func theOlderFormsMergeAsBefore() throws {
-        #expect(try race(Change.remove.operation, Change.remove.operation, older: [2]) == nil)
     }
 }

@@ -15,10 +15,10 @@ import Testing
         let id: FilesystemID
         let session: SessionID
 
-        init(grace: Duration? = nil, older: [Int] = []) throws {
+        init(grace: Duration? = nil) throws {
             let cluster = TestCluster(
                 [.init(name: "us", nodes: 3), .init(name: "eu", nodes: 1)], roundTrip: ClusterTests.roundTrip, seed: 3, grace: grace,
-                older: older, settings: { $0.snapshotEntries = 8 })
+                settings: { $0.snapshotEntries = 8 })
             try #require(cluster.settle())
             self.cluster = cluster
             id = try cluster.create(.nfs, "share", region: "us", on: 0)
@@ -153,17 +153,6 @@ import Testing
         let cluster: TestCluster = try Share().cluster
         let session: SessionID = try cluster.open(try cluster.create(.volume, "v", region: "us", on: 0), on: 0)
         #expect(Self.failure { try cluster.perform(.versions(.writeState(WriteState().next(.readOnly))), session, on: 0) } == .wrongKind)
-    }
-
-    @Test func nothingIsProposedWhileANodeIsOlder() throws {
-        let share = try Share(older: [2])
-        let volume: FilesystemID = try share.cluster.create(.volume, "v", region: "us", on: 0)
-        let rename: CatalogAction = .takeName(volume, name: "share", holder: share.id, holderName: "old")
-        #expect(Self.failure { try share.writeState() } == .notSupported)
-        #expect(Self.failure { try share.perform(.versions(.writeState(WriteState().next(.draining)))) } == .notSupported)
-        #expect(Self.failure { try share.cluster.change(rename, on: 0) } == .notSupported)
-        #expect(share.cluster.hosts[0].state.namespace(of: share.id)?.writeState == WriteState())
-        #expect(share.cluster.catalog.filesystems[share.id]?.name == "share")
     }
 
     // MARK: Writers

@@ -11,9 +11,9 @@ import Testing
     private let remote = 3
     private let file = FilePath("file")!
 
-    private func start(_ kind: FilesystemKind, older: [Int] = [], largeChangeRecords: Int? = nil) throws -> (TestCluster, FilesystemID) {
+    private func start(_ kind: FilesystemKind, largeChangeRecords: Int? = nil) throws -> (TestCluster, FilesystemID) {
         let cluster = TestCluster(
-            [.init(name: "us", nodes: 3), .init(name: "eu", nodes: 1)], roundTrip: ClusterTests.roundTrip, seed: 1, older: older,
+            [.init(name: "us", nodes: 3), .init(name: "eu", nodes: 1)], roundTrip: ClusterTests.roundTrip, seed: 1,
             settings: { $0.largeChangeRecords = largeChangeRecords ?? $0.largeChangeRecords })
         try #require(cluster.settle())
         let id = try cluster.create(kind, "data", region: "us", on: 0)
@@ -54,23 +54,22 @@ import Testing
         return try? cluster.openFile("file", .read, session, on: 0).attributes.size
     }
 
-    /// An older node sends no expiry, which shows that the deletion does arrive.
-    @Test(arguments: [false, true]) func aFileSystemIsNotDeletedLate(isOlder: Bool) throws {
-        let (cluster, id) = try start(.nfs, older: isOlder ? [remote] : [])
+    @Test func aFileSystemIsNotDeletedLate() throws {
+        let (cluster, id) = try start(.nfs)
         let command = CatalogCommand(at: WallTime(nanoseconds: 0), by: "test", action: .deleteFilesystem(.id(id), allowMissing: false))
         try timeOutInTransit(cluster) { .changeCatalog($0, command, deadline: $1) }
         heal(cluster)
-        #expect((cluster.catalog.filesystems[id]?.isActive == true) == !isOlder)
+        #expect(cluster.catalog.filesystems[id]?.isActive == true)
     }
 
-    @Test(arguments: [false, true]) func aFileIsNotRemovedLate(isOlder: Bool) throws {
-        let (cluster, id) = try start(.nfs, older: isOlder ? [remote] : [])
+    @Test func aFileIsNotRemovedLate() throws {
+        let (cluster, id) = try start(.nfs)
         let (near, far) = (try cluster.open(id, on: 0), try cluster.open(id, on: remote))
         try cluster.put([1], as: "file", near, on: 0)
         try timeOutInTransit(cluster) { .operation($0, far, .remove(path: file, recursive: false), payload: nil, deadline: $1) }
         try cluster.put([1, 2], as: "file", near, on: 0)
         heal(cluster)
-        #expect(try size(id, cluster) == (isOlder ? nil : 2))
+        #expect(try size(id, cluster) == 2)
     }
 
     @Test func aTagIsNotDeletedLate() throws {

@@ -58,37 +58,34 @@ import Testing
     }
 
     /// Gossip has never heard of the older node, which does not make it a new one.
-    @Test func aFeatureStaysOffWhileAnOlderNodeIsAbsent() throws {
+    @Test func removingTheLastOlderNodeEndsTheWait() throws {
         let regions: [TestCluster.Region] = [.init(name: "us", nodes: 1), .init(name: "eu", nodes: 1), .init(name: "ap", nodes: 1)]
         let cluster = TestCluster(regions, roundTrip: ClusterTests.roundTrip, seed: 6, absent: [2], older: [2])
-        let hasStarted = cluster.run(for: .seconds(30)) { cluster.catalog.nodes.count == 3 }
-        try #require(hasStarted)
-        let session = try cluster.open(try cluster.create(.volume, "v", region: "us", on: 0), on: 0)
-        var refusal: FileFailure?
-        do { _ = try cluster.perform(.prune(.keep(1)), session, on: 0) } catch { refusal = error as? FileFailure }
-        #expect(refusal?.code == .notSupported)
-
+        try #require(cluster.run(for: .seconds(30)) { cluster.catalog.nodes.count == 3 })
+        #expect(refusal(cluster)?.cause == "it is waiting for node3 to start with atoll \(Release.number)")
+        #expect(cluster.hosts[0].state.outages.isEmpty)
         _ = try cluster.change(.removeNode(NodeID(3), force: true), on: 0).get()
         #expect(cluster.catalog.featureLevel == FeatureLevel.newest)
-        _ = try cluster.perform(.prune(.keep(1)), session, on: 0)
+        _ = try cluster.open(try cluster.create(.volume, "v", region: "us", on: 0), on: 0)
     }
 
-    @Test func pruningNamesTheNodesToUpgrade() throws {
-        let cluster = TestCluster([.init(name: "us", nodes: 3)], roundTrip: { _, _ in 1 }, seed: 5, older: [1, 2])
+    @Test func belowTheFloorRequestsNameTheNodesToUpgrade() throws {
+        let cluster = TestCluster([.init(name: "us", nodes: 3)], roundTrip: { _, _ in 1 }, seed: 5, grace: .seconds(300), older: [1, 2])
         try #require(cluster.settle())
-        let volume = try cluster.create(.volume, "v", region: "us", on: 0)
-        let session = try cluster.open(volume, on: 0, options: SessionOptions(idleLimit: .seconds(86_400)))
-        _ = try cluster.perform(.configureRetention(RetentionChange(ageSeconds: 30)), session, on: 0)
+        let opening = #expect(throws: FileFailure.self) { try cluster.open(FilesystemID(kind: .volume, high: 1, low: 2), on: 0) }
+        for failure in [opening, refusal(cluster)] {
+            #expect(failure?.code == .unavailable && failure?.cause.contains("for node2, node3 to start") == true)
+        }
+        install(.newest, on: 1, cluster)
+        #expect(refusal(cluster)?.cause.contains("for node3 to start") == true)
+        install(.floor, on: 2, cluster)
+        let session = try cluster.open(try cluster.create(.volume, "v", region: "us", on: 0), on: 0)
         try cluster.put([1], as: "file", session, on: 0)
-        _ = try cluster.commit(session, on: 0)
+        #expect(try cluster.commit(session, on: 0).version == VersionID(1))
+    }
 
-        var refusal: FileFailure?
-        do { _ = try cluster.perform(.prune(.keep(1)), session, on: 0) } catch { refusal = error as? FileFailure }
-        #expect(refusal?.code == .notSupported)
-        #expect(refusal?.cause == "it needs feature level 5, and node2, node3 run an older version")
-        cluster.run(for: .seconds(60))
-        let versions = cluster.hosts[0].state.namespace(of: volume)?.history.versions.count
-        #expect(versions == 2, "nor does the leader drop expired versions")
+    private func refusal(_ cluster: TestCluster) -> FileFailure? {
+        #expect(throws: FileFailure.self) { try cluster.create(.volume, "v", region: "us", on: 0) }
     }
 
     /// The first release declares no level. Its records have all its features, and are stored as it stored them.

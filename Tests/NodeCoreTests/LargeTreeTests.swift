@@ -8,9 +8,8 @@ import Testing
 
 /// File systems that count as large: their snapshots, clones, loading and memory.
 @Suite struct LargeTreeTests {
-    private func start(older: [Int] = [], nodes: Int = 3, _ adjust: @escaping (inout NodeSettings) -> Void = { _ in }) throws -> TestCluster
-    {
-        let cluster = TestCluster([.init(name: "us", nodes: nodes)], roundTrip: ClusterTests.roundTrip, seed: 3, older: older) {
+    private func start(nodes: Int = 3, _ adjust: @escaping (inout NodeSettings) -> Void = { _ in }) throws -> TestCluster {
+        let cluster = TestCluster([.init(name: "us", nodes: nodes)], roundTrip: ClusterTests.roundTrip, seed: 3) {
             $0.largeChangeRecords = 16
             adjust(&$0)
         }
@@ -46,10 +45,10 @@ import Testing
         return try #require(cluster.hosts[node].disk.groups[group])
     }
 
-    @Test(arguments: [[], [2]]) func pagesAreStoredOnlyOnceEveryNodeCanReadThem(older: [Int]) throws {
-        let cluster = try start(older: older) { $0.snapshotEntries = 40 }
+    @Test func aLargeTreeIsStoredAsPages() throws {
+        let cluster = try start { $0.snapshotEntries = 40 }
         let (id, _) = try fill(.nfs, cluster)
-        #expect(try disk(id, on: 0, cluster).snapshot?.machine.isPaged == older.isEmpty)
+        #expect(try disk(id, on: 0, cluster).snapshot?.machine.isPaged == true)
     }
 
     @Test(arguments: FilesystemKind.allCases, FilesystemKind.allCases) func aCloneStaysOutOfTheLog(from: FilesystemKind, to: FilesystemKind)
@@ -74,32 +73,32 @@ import Testing
         #expect { try cluster.perform(.clone(into: clone, version: nil), session, on: 0) } throws: { ($0 as? FileFailure)?.code == .exists }
     }
 
-    @Test(arguments: [false, true]) func aFollowerWithoutADurableSeedDoesNotAppendItsEntry(isDiskFull: Bool) throws {
+    @Test(arguments: [false, true]) func aFollowerWithoutADurableImageDoesNotAppendItsEntry(isDiskFull: Bool) throws {
         let cluster = try start()
         let (source, session) = try fill(.volume, cluster)
         let clone = try target(of: source, .volume, cluster)
         let follower = (try #require(cluster.leader(of: clone)) + 1) % 3
-        if isDiskFull { cluster.refusesSeeds = { $0 == follower } } else { cluster.losesSeeds = { $0 == follower } }
+        if isDiskFull { cluster.refusesImages = { $0 == follower } } else { cluster.losesImages = { $0 == follower } }
         _ = try cluster.perform(.clone(into: clone, version: nil), session, on: 0)
         cluster.run(for: .seconds(20))
-        #expect(try disk(clone, on: follower, cluster).entries.allSatisfy { SeedName(in: $0.payload) == nil })
+        #expect(try disk(clone, on: follower, cluster).entries.allSatisfy { CloneImageName(in: $0.payload) == nil })
         #expect(files(clone, cluster)[follower] == 0)
-        (cluster.refusesSeeds, cluster.losesSeeds) = ({ _ in false }, { _ in false })
+        (cluster.refusesImages, cluster.losesImages) = ({ _ in false }, { _ in false })
         cluster.run(for: .seconds(20))
         #expect(files(clone, cluster) == [60, 60, 60] && cluster.hosts.allSatisfy(\.halts.isEmpty))
     }
 
-    @Test func aLeaderThatCannotStoreTheSeedSaysSo() throws {
+    @Test func aLeaderThatCannotStoreTheImageSaysSo() throws {
         let cluster = try start()
         let (source, session) = try fill(.volume, cluster)
         let clone = try target(of: source, .volume, cluster)
-        cluster.refusesSeeds = { _ in true }
+        cluster.refusesImages = { _ in true }
         let failure = #expect(throws: FileFailure.self) { try cluster.perform(.clone(into: clone, version: nil), session, on: 0) }
         #expect(failure?.code == .noSpace && failure?.cause.hasSuffix("cannot store its metadata (no space)") == true)
     }
 
     /// The tree is too small for a snapshot to follow at once, so each restart replays the entry.
-    @Test func aCloneIsReplayedFromItsSeedWithoutItsSource() throws {
+    @Test func aCloneIsReplayedFromItsImageWithoutItsSource() throws {
         let cluster = try start { $0.largeChangeRecords = 100 }
         let (source, session) = try fill(.volume, cluster)
         let clone = try target(of: source, .volume, cluster)

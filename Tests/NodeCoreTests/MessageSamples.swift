@@ -51,7 +51,7 @@ enum MessageSamples {
             .answer(CallID(10), .notLeader(nil)), .answer(CallID(11), .failed(failure)),
             .answer(CallID(12), .lacking([SHA256.hash([1]), SHA256.hash([2])])),
             .call(CallID(15), .digest(GroupID(5), index: 6)), .call(CallID(16), .verdict(GroupID(5), index: 6, SHA256.hash([1]))),
-            .answer(CallID(15), .digest(SHA256.hash([2]))), .call(CallID(17), .seed(GroupID(5), SHA256.hash([3]))),
+            .answer(CallID(15), .digest(SHA256.hash([2]))), .call(CallID(17), .image(GroupID(5), SHA256.hash([3]))),
             .tellingCall(CallID(13), .compound(compound, stamp)),
             .expiringCall(CallID(14), .compound(compound, stamp), expiry: WallTime(nanoseconds: 15), isTimed: true),
             .answer(CallID(14), .expired(WallTime(nanoseconds: 16))),
@@ -77,8 +77,9 @@ enum MessageSamples {
             .lock(InodeID(2), LockRange(start: 1, length: .max), exclusive: true, owner),
             .unlock(InodeID(2), LockRange(start: 1, length: 2), owner),
             .endSession(NodeID(1), SessionID(2)), .replaceSession(LoggedSession(node: NodeID(1), session: SessionID(2))),
-            .rebuilt(isClone: true), .reclaimLock(InodeID(2), LockRange(start: 1, length: 2), exclusive: false, owner, former: [owner]),
-            .adoptSeed(SeedName(digest: SHA256.hash([3]), request: 4, files: 5)),
+            .rebuilt(isClone: true, skipsClaims: false),
+            .reclaimLock(InodeID(2), LockRange(start: 1, length: 2), exclusive: false, owner, former: [owner]),
+            .adoptImage(CloneImageName(digest: SHA256.hash([3]), request: 4, files: 5)),
         ]
         return bodies.flatMap {
             [

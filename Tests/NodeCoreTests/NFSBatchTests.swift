@@ -39,9 +39,9 @@ import Testing
         let node: Int
         let session: SessionID
 
-        init(isFar: Bool = false, quota: UInt64 = 0, older: [Int] = []) throws {
+        init(isFar: Bool = false, quota: UInt64 = 0) throws {
             let regions: [TestCluster.Region] = [.init(name: "us", nodes: 3)] + (isFar ? [.init(name: "eu", nodes: 1)] : [])
-            let cluster = TestCluster(regions, roundTrip: ClusterTests.roundTrip, seed: 5, older: older)
+            let cluster = TestCluster(regions, roundTrip: ClusterTests.roundTrip, seed: 5)
             try #require(cluster.settle())
             var options = FilesystemOptions()
             options.quotaBytes = quota
@@ -257,13 +257,9 @@ import Testing
         #expect(try client.read(["x"]) == [content(3)])
     }
 
-    @Test func refusesVolumeChangesAndClustersWithOlderNodes() throws {
+    @Test func refusesVolumeChanges() throws {
         var draft = Draft()
         draft.makeDirectory("a")
-        let mixed = try Client(older: [2])
-        #expect(try !mixed.acceptsBatches())
-        let tooEarly = #expect(throws: FileFailure.self) { try mixed.send(draft) }
-        #expect(tooEarly?.code == .notSupported)
         let client = try Client()
         draft.batch.changes.append(ChangeBatch.Change(.fill(.root, length: 0)))
         let refused = #expect(throws: FileFailure.self) { try client.send(draft) }

@@ -11,9 +11,9 @@ import Testing
     private let content: [UInt8] = ClusterDriver.bytes(9_000, seed: 1)
 
     /// Node 3 is in another region.
-    private func start(older: [Int] = []) throws -> TestCluster {
+    private func start() throws -> TestCluster {
         let cluster = TestCluster(
-            [.init(name: "us", nodes: 3), .init(name: "eu", nodes: 1)], roundTrip: ClusterTests.roundTrip, seed: 3, older: older,
+            [.init(name: "us", nodes: 3), .init(name: "eu", nodes: 1)], roundTrip: ClusterTests.roundTrip, seed: 3,
             settings: UpkeepTests.settings)
         try #require(cluster.settle())
         return cluster
@@ -73,13 +73,12 @@ import Testing
 
     @Test(arguments: [FilesystemKind.volume, FilesystemKind.nfs])
     func whatReplicasCannotDecodeIsNotProposed(kind: FilesystemKind) throws {
-        let cluster = try start(older: [2])
+        let cluster = try start()
         let session = try cluster.open(try cluster.create(kind, "data", region: "us", on: 0), on: 0)
         func refusal(_ path: [UInt8]) -> FileFailure.Code? {
             let operation = FileOperation.versions(.restore(PathRestore(version: VersionID(0), path: path)))
             return #expect(throws: FileFailure.self) { try cluster.perform(operation, session, on: 0) }?.code
         }
-        #expect(refusal(name) == .notSupported)
         #expect(refusal([UInt8](repeating: 0x61, count: PathRestore.pathBytes + 1)) == .nameTooLong)
     }
 }

@@ -4,6 +4,7 @@ import Namespace
 import NodeCore
 import Placement
 import Primitives
+import TestSupport
 import Testing
 
 /// Nodes 0 to 4 are in `us`, 5 to 7 in `eu`, and 8 to 10 in `ap`.
@@ -82,7 +83,8 @@ import Testing
         #expect(cluster.run(for: .seconds(600)) { stored(on: 5...7) == 0 })
     }
 
-    @Test(arguments: [false, true]) func aRemovedRegionKeepsItsCopiesUntilTheNewOneHasThem(transfersFail: Bool) throws {
+    @Test(.enabled(if: Tier.isLong, "runs in make test-long"), arguments: [false, true])
+    func aRemovedRegionKeepsItsCopiesUntilTheNewOneHasThem(transfersFail: Bool) throws {
         let id = try start(scope(["us"], ["eu"]))
         let refusal = #expect(throws: FileFailure.self) { try cluster.open(id, on: 8) }
         #expect(refusal?.cause.contains("us, eu") == true)
@@ -199,7 +201,9 @@ import Testing
     }
 
     /// The caching node has no replica. Its copies are freed once the replicated region is back, and has verified its own.
-    @Test(arguments: [false, true]) func aCacheIsStoredWhileItMayHaveTheLastCopies(cachedForAnother: Bool) throws {
+    @Test(.enabled(if: Tier.isLong, "runs in make test-long"), arguments: [false, true]) func aCacheIsStoredWhileItMayHaveTheLastCopies(
+        cachedForAnother: Bool
+    ) throws {
         let id = try start(scope(["eu"], ["us"]), home: "eu")
         let node = try #require((0...4).first { cluster.hosts[$0].state.namespace(of: id) == nil })
         try cacheAll(of: cachedForAnother ? try cluster.create(.volume, "other", region: "us", on: 0) : id, on: node)
@@ -214,7 +218,7 @@ import Testing
     }
 
     /// The volume's voters are in `eu`. Its last commit comes after the observed node's last listing.
-    @Test func aNodeWithoutAReplicaCollectsBesideALeaderlessVolume() throws {
+    @Test(.enabled(if: Tier.isLong, "runs in make test-long")) func aNodeWithoutAReplicaCollectsBesideALeaderlessVolume() throws {
         try #require(cluster.settle())
         let stuck = try cluster.create(.volume, "stuck", region: "eu", on: 0, policy: ReplicationPolicy(durability: .region))
         let gone = try cluster.create(.volume, "gone", region: "us", on: 0)
@@ -284,7 +288,8 @@ import Testing
     }
 
     /// `ap` is new, and `eu` was on demand.
-    @Test(arguments: ["ap", "eu"]) func aCommitIsNotCompleteInARegionThatLacksEarlierContent(added: String) throws {
+    @Test(.enabled(if: Tier.isLong, "runs in make test-long"), arguments: ["ap", "eu"])
+    func aCommitIsNotCompleteInARegionThatLacksEarlierContent(added: String) throws {
         let id = try start(scope(["us"], ["eu"]))
         try #require(cluster.run(for: .seconds(600)) { stored(on: 5...7) == 0 })
         cluster.isStarved = { $0 >= 5 }

@@ -179,15 +179,6 @@ import Testing
         #expect(state().settings.allowsUndoVersions == nil)
     }
 
-    @Test func noHardLimitIsRecordedWhileAnOlderNodeRuns() throws {
-        let cluster = TestCluster([.init(name: "us", nodes: 3)], roundTrip: { _, _ in 1 }, seed: 5, older: [2])
-        try #require(cluster.settle())
-        let volume = try cluster.create(.volume, "v", region: "us", on: 0)
-        _ = try cluster.perform(.configureRetention(RetentionChange(versions: 7)), try cluster.open(volume, on: 0), on: 0)
-        let settings = try #require(cluster.hosts[0].state.namespace(of: volume)?.settings)
-        #expect(settings.versionsKept == 7 && settings.allowsUndoVersions == nil)
-    }
-
     @Test func aPruneKeepsTheVersionThatAConflictReferences() throws {
         let setup = try Setup()
         let cluster = setup.cluster

@@ -124,16 +124,6 @@ import Testing
         }
     }
 
-    @Test func anOlderNodePreventsTags() throws {
-        let cluster = TestCluster([.init(name: "us", nodes: 3)], roundTrip: ClusterTests.roundTrip, seed: 1, older: [2])
-        try #require(cluster.settle())
-        let session = try cluster.open(try cluster.create(.volume, "v", region: "us", on: 0), on: 0)
-        let failure = #expect(throws: FileFailure.self) {
-            try cluster.perform(.versions(.changeTag(TagChange("a", to: VersionID(0)))), session, on: 0)
-        }
-        #expect(failure?.code == .notSupported)
-    }
-
     @Test func namesCannotBeMistakenForVersions() {
         for name in ["v", "v1.2", "2026-12", "Prod_a"] { #expect(VersionReference(name) == .tag(name)) }
         for name in ["3", "v3"] { #expect(VersionReference(name) == .number(VersionID(3))) }

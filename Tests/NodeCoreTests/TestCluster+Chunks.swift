@@ -71,7 +71,7 @@ extension TestCluster {
         case .vouch(let chunks, let to, let group):
             let target = Int(to.rawValue) - 1
             guard !cut(node, target), hosts[target].isUp else { return }
-            post(.chunks(.touched(chunks, group: older.contains(node) ? nil : group)), to: target, after: .zero)
+            post(.chunks(.touched(chunks, group: group)), to: target, after: .zero)
             for chunk in chunks where hosts[target].chunks[chunk.id] != nil { hosts[target].touched[chunk.id] = now }
         case .retainCached(let groups): host.cached = host.cached.filter { groups.contains($0.value.group) }
         case .probe(let chunks, let token):

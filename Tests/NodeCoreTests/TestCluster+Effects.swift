@@ -28,15 +28,6 @@ extension TestCluster {
                     faults.append("node \(node + 1) sends what cannot be read: \(message)")
                     continue
                 }
-                if older.contains(target) {
-                    switch decoded {
-                    case .call(_, .compound(let compound, _)) where compound.requests.contains(where: \.isOfVersionThree):
-                        faults.append("node \(node + 1) asks an older program for what it does not know: \(compound.requests)")
-                    case .raft, .call, .answer: break
-                    case .tellingCall, .tellingAnswer, .expiringCall, .relayed:
-                        faults.append("node \(node + 1) sends a message that an older version cannot decode")
-                    }
-                }
                 let payload = attachment.flatMap { buffer -> Payload? in
                     guard let bytes = host.buffers[buffer] else {
                         faults.append("node \(node + 1) sends a buffer that it has dropped")
@@ -112,14 +103,14 @@ extension TestCluster {
                 hosts[target].disk.save(group, saved.metadata, saved.machine)
                 post(.snapshotReceived(group, saved.metadata, saved.machine), to: target, after: delay(node, target))
                 post(.snapshotSent(group, to: to, ok: true), to: node, after: delay(node, target) * 2)
-            case .saveSeed(let group, let seed, let token):
-                let failure = refusesSeeds(node) ? "no space" : nil
-                if failure == nil { host.disk.save(seed: seed, of: group) }
-                post(.seedSaved(group, token, failure: failure), to: node, after: .milliseconds(5))
-            case .sendSeed(let group, let to, let seed):
+            case .saveImage(let group, let image, let token):
+                let failure = refusesImages(node) ? "no space" : nil
+                if failure == nil { host.disk.save(image: image, of: group) }
+                post(.imageSaved(group, token, failure: failure), to: node, after: .milliseconds(5))
+            case .sendImage(let group, let to, let image):
                 let target = index(of: to)
-                guard !cut(node, target), !losesSeeds(target), hosts[target].isUp else { continue }
-                post(.seedReceived(group, seed), to: target, after: delay(node, target))
+                guard !cut(node, target), !losesImages(target), hosts[target].isUp else { continue }
+                post(.imageReceived(group, image), to: target, after: delay(node, target))
             case .stageWrite(let stage, let offset, let buffer, _, let token):
                 host.stages[stage, default: []].append((offset, host.buffers[buffer]!))
                 post(.stageWritten(token, ok: true, reason: ""), to: node, after: .microseconds(100))
@@ -145,7 +136,7 @@ extension TestCluster {
                 let target = index(of: to)
                 let ok = !cut(node, target) && hosts[target].isUp && !isStarved(target) && !hosts[target].refused.contains { $0 == group }
                 pushesSent += 1
-                if ok { post(.chunks(.touched(chunks, group: older.contains(node) ? nil : group)), to: target, after: .zero) }
+                if ok { post(.chunks(.touched(chunks, group: group)), to: target, after: .zero) }
                 let isStored = ok && copy(chunks, from: node, to: target)
                 if losesAcknowledgements(target) { continue }
                 post(.chunksPushed(token, ok: isStored), to: node, after: delay(node, target) * 2)

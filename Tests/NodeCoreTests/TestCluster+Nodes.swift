@@ -10,7 +10,7 @@ struct TestDisk {
         var hardState = HardState()
         var entries: [RaftEntry] = []
         var snapshot: (metadata: SnapshotMetadata, machine: GroupMachine)?
-        var seeds: [GroupMachine] = []
+        var images: [GroupMachine] = []
     }
     private(set) var groups: [GroupID: Group] = [:]
     var fenced: [NodeID] = []
@@ -30,12 +30,12 @@ struct TestDisk {
         var group = groups[id] ?? Group()
         if let known = group.snapshot, known.metadata.index > metadata.index { return }
         group.snapshot = (metadata, machine)
-        if !machine.acceptsSeeds { group.seeds = [] }
+        if !machine.acceptsImages { group.images = [] }
         group.entries.removeAll { $0.index <= metadata.index }
         groups[id] = group
     }
 
-    mutating func save(seed: GroupMachine, of id: GroupID) { groups[id, default: Group()].seeds.append(seed) }
+    mutating func save(image: GroupMachine, of id: GroupID) { groups[id, default: Group()].images.append(image) }
 
     mutating func remove(_ id: GroupID, leaving state: HardState?) { groups[id] = state.map { Group(hardState: $0) } }
 
@@ -50,7 +50,7 @@ struct TestDisk {
                     group.snapshot?.machine
                 )
             })
-        restored.seeds = groups.sorted { $0.key < $1.key }.flatMap { id, group in group.seeds.map { (id, $0) } }
+        restored.images = groups.sorted { $0.key < $1.key }.flatMap { id, group in group.images.map { (id, $0) } }
         restored.fenced = fenced
         return restored
     }

@@ -114,8 +114,8 @@ final class TestCluster {
     /// Nodes that no content comes to, though everything else does.
     var isStarved: (Int) -> Bool = { _ in false }
     /// Nodes that no seed reaches, and nodes that cannot store one.
-    var losesSeeds: (Int) -> Bool = { _ in false }
-    var refusesSeeds: (Int) -> Bool = { _ in false }
+    var losesImages: (Int) -> Bool = { _ in false }
+    var refusesImages: (Int) -> Bool = { _ in false }
     /// Time that a node takes to answer a fetch, beside the way.
     var slowness: (Int) -> Duration = { _ in .zero }
     /// Time that a node's disk takes to sync its log, and to store what was written.
@@ -203,7 +203,7 @@ final class TestCluster {
                 NamedEndpoint("gossip", Self.gossip(index)), NamedEndpoint("peer", Endpoint(host: "host\(index + 1)", port: 2)),
             ],
             incarnation: 1 + run * 1_000, run: 1 + run,
-            facts: MemberFacts(wireVersion: older.contains(index) ? 2 : Message.wireVersion))
+            facts: MemberFacts(wireVersion: Message.wireVersion))
         var config = cluster
         config.founders = founders
         return NodeState(

@@ -10,8 +10,8 @@ import Testing
     private static let (us, eu, ap) = (RegionID("us"), RegionID("eu"), RegionID("ap"))
     private static let whole = LockRange(start: 0, length: .max)
 
-    private func cluster(_ regions: [TestCluster.Region] = single, older: [Int] = []) -> TestCluster {
-        let cluster = TestCluster(regions, roundTrip: ClusterTests.roundTrip, seed: 7, older: older)
+    private func cluster(_ regions: [TestCluster.Region] = single) -> TestCluster {
+        let cluster = TestCluster(regions, roundTrip: ClusterTests.roundTrip, seed: 7)
         #expect(cluster.settle())
         return cluster
     }
@@ -56,17 +56,6 @@ import Testing
         let slow = try ask(make("third"), session, on: 1, cluster).waits
         #expect(
             Set(slow) == [TimePart(.link, in: Self.us, count: 1, microseconds: 150_000), TimePart(.log, in: Self.us, microseconds: 40_000)])
-        #expect(cluster.faults == [])
-    }
-
-    /// The leader runs an older program, or the node that asks it.
-    @Test(arguments: [0, 1]) func anOlderProgramsAnswerIsToldAsAWhole(older: Int) throws {
-        let cluster = cluster(older: [older])
-        let id = try cluster.create(.nfs, "share", region: "us", on: 1)
-        let session = try open(id, on: 1, cluster)
-        _ = try cluster.perform(make("first"), session, on: 1)
-        let waits = try ask(make("second"), session, on: 1, cluster).waits
-        #expect(waits == [TimePart(.answer, in: Self.us, count: 1, microseconds: 151_000)])
         #expect(cluster.faults == [])
     }
 

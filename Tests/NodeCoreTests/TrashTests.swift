@@ -3,6 +3,7 @@ import FileAPI
 import Namespace
 import NodeCore
 import Primitives
+import TestSupport
 import Testing
 
 @Suite struct TrashTests {
@@ -30,7 +31,8 @@ import Testing
         return try cluster.perform(.read(handle: handle, offset: 0, length: 9_000), session, on: node).data
     }
 
-    @Test(arguments: FilesystemKind.allCases) func contentOutlastsCollectionAndRestartsUntilTheTrashExpires(kind: FilesystemKind) throws {
+    @Test(.enabled(if: Tier.isLong, "runs in make test-long"), arguments: FilesystemKind.allCases)
+    func contentOutlastsCollectionAndRestartsUntilTheTrashExpires(kind: FilesystemKind) throws {
         let (id, session) = try start(kind)
         _ = try cluster.change(.trashFilesystem(id), on: 0).get()
         #expect(#expect(throws: FileFailure.self) { try read(session, on: 0) }?.code == .stale)
@@ -75,7 +77,9 @@ import Testing
         #expect(cluster.catalog.lastDestruction(of: .nfs, named: "data", in: .main)?.hasSuffix("a disk ran low") == true)
     }
 
-    @Test(arguments: [false, true]) func aNodeThatJoinsWithALowDiskLeavesTheTrash(joinsFirst: Bool) throws {
+    @Test(.enabled(if: Tier.isLong, "runs in make test-long"), arguments: [false, true]) func aNodeThatJoinsWithALowDiskLeavesTheTrash(
+        joinsFirst: Bool
+    ) throws {
         let (id, _) = try start(.volume)
         if !joinsFirst { _ = try cluster.change(.trashFilesystem(id), on: 0).get() }
         cluster.run(for: .seconds(5))

@@ -190,7 +190,6 @@ import Testing
 
     @Test func onlyAMountFillsAndReadsLargerFiles() throws {
         let (content, limit) = (bytes(ChangeBatch.mountFileLimit), UInt32(ChangeBatch.mountFileLimit))
-        #expect(try status().acceptsLargeFills)
         let tooLarge = [make("a", number(1)), .fill(number(1), length: limit + 1)]
         #expect(#expect(throws: FileFailure.self) { try send(1, tooLarge, content + [0]) }?.code == .tooLarge)
         try send(2, [put("small", 5_000), make("a", number(1)), .fill(number(1), length: limit)], bytes(5_000, 2) + content)

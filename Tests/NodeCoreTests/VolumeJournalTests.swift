@@ -114,9 +114,9 @@ import Testing
         if restarts { try keeper.loseTheNode() }
 
         let refusal = #expect(throws: FileFailure.self) { try cluster.openFile("file", .read, keeper.session, on: 0) }
-        #expect(refusal?.has(.inTrash(volume)) == true)
+        #expect(refusal?.has(.inTrash) == true)
         let withoutJournal = #expect(throws: FileFailure.self) { try Keeper(cluster, volume) }
-        #expect(withoutJournal?.has(.inTrash(volume)) == true)
+        #expect(withoutJournal?.has(.inTrash) == true)
         try keeper.ask(.commit(CommitOptions()))
 
         _ = try cluster.change(.undeleteFilesystem(volume, as: nil), on: 0).get()

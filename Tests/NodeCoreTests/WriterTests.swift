@@ -2,6 +2,7 @@ import Catalog
 import FileAPI
 import Membership
 import Primitives
+import TestSupport
 import Testing
 
 @testable import NodeCore
@@ -62,7 +63,7 @@ import Testing
         #expect(cluster.catalog.filesystems[volume]?.region == RegionID("us"))
     }
 
-    @Test func writersOfAllRegionsLeaveItWhereItIs() throws {
+    @Test(.enabled(if: Tier.isLong, "runs in make test-long")) func writersOfAllRegionsLeaveItWhereItIs() throws {
         let cluster = try cluster()
         let volume = try cluster.create(.volume, "data", region: "eu", on: 0)
         #expect(cluster.run(for: .seconds(60)) { cluster.isSettled && cluster.leader(of: volume) == 1 })
@@ -72,7 +73,7 @@ import Testing
         #expect(try write([writers[2]], for: .seconds(90), every: .seconds(9)) == [1])
     }
 
-    @Test func writersThatTakeTurnsMoveItSeldom() throws {
+    @Test(.enabled(if: Tier.isLong, "runs in make test-long")) func writersThatTakeTurnsMoveItSeldom() throws {
         let cluster = try cluster()
         let volume = try cluster.create(.volume, "data", region: "us", on: 0)
         #expect(cluster.run(for: .seconds(60)) { cluster.isSettled && cluster.leader(of: volume) == 0 })

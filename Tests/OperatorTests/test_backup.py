@@ -688,15 +688,3 @@ def test_a_restore_names_what_only_earlier_backups_hold(cluster, tmp_path):
     assert cluster.cli("restore", tmp_path).stderr == warning
     assert cluster.cli("restore", tmp_path, "main/earlier", "--from", 1).stderr == ""
     assert cluster.cli("restore", tmp_path, "newest", "--as", "newest-named").stderr == ""
-
-
-def test_a_node_without_the_newer_routes_is_backed_up_and_restored(cluster, tmp_path):
-    put(cluster, create(cluster, "volume", "aging"), "data", b"content")
-
-    def older(_process, line, _body):
-        return "/v1/absent" if any(f"/{route} " in line for route in ("usage", "space", "prune", "tags")) else None
-
-    saved = intercepted(cluster, older, "backup", tmp_path, "aging")
-    refused(saved, "warning: 'main/aging' is saved without any retention or file quota", 0)
-    refused(intercepted(cluster, older, "restore", tmp_path, "--as", "aged"), "cannot prune", 0)
-    assert get(cluster, "main/aged", "data") == b"content"

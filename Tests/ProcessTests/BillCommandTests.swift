@@ -48,7 +48,7 @@ extension Processes {
 
         /// Runs each layout's own command, and then the month's load: two writes, and each version read twice in the east and once in the
         /// south, on new mounts. Each link and the stored bytes must agree with the bill within 3 % plus 256 KiB for heartbeats.
-        @Test(.enabled(if: LiveMount.obstacle.isEmpty, "\(LiveMount.obstacle)"))
+        @Test(.long, .enabled(if: LiveMount.obstacle.isEmpty, "\(LiveMount.obstacle)"))
         func byteCountsMatchALiveCluster() async throws {
             let cluster = try LocalCluster(regions: ["north", "east", "south"])
             defer { cluster.end() }

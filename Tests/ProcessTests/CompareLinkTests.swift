@@ -4,7 +4,7 @@ import Testing
 extension Processes {
     /// A live report describes the links and the client that it ran with.
     @Suite(.serialized) struct CompareLinkTests {
-        @Test func labelsComeFromTheLinksAsTheyAre() throws {
+        @Test(.long) func labelsComeFromTheLinksAsTheyAre() throws {
             let cluster = try LocalCluster(regions: ["north", "east"], map: "toy")
             defer { cluster.end() }
             let events = [

@@ -35,7 +35,7 @@ extension Processes {
             return found.files
         }
 
-        @Test func aCommitOfManyMebibytesIsAllOrNothing() async throws {
+        @Test(.long) func aCommitOfManyMebibytesIsAllOrNothing() async throws {
             let cluster = try LocalCluster(regions: ["a", "b", "c"])
             defer { cluster.end() }
             let made = LocalCluster.json(cluster.run(["volume", "create", "data", "--json"]))

@@ -1,4 +1,5 @@
 import Foundation
+import TestSupport
 import Testing
 
 extension Processes {
@@ -17,9 +18,10 @@ extension Processes {
         }
 
         @Test func twoProcessesGiveTheSameTraces() throws {
-            let arguments = ["swarm", "--seed", "11", "--seeds", "6"]
+            let count = Tier.value(quick: 2, long: 6)
+            let arguments = ["swarm", "--seed", "11", "--seeds", "\(count)"]
             let first = try hashes(arguments + ["--jobs", "1"])
-            #expect(first.count == 6 && Set(first).count == 6)
+            #expect(first.count == count && Set(first).count == count)
             #expect(first == (try hashes(arguments + ["--jobs", "3"])))
         }
 
@@ -276,7 +278,7 @@ extension Processes {
         }
 
         /// Trace hashes: what this build comes to is what the next one must.
-        @Test func tracesAreHeldAgainstAFile() throws {
+        @Test(.long) func tracesAreHeldAgainstAFile() throws {
             let folder = FileManager.default.temporaryDirectory.appendingPathComponent("atoll-hashes-\(UInt64.random(in: 0 ... .max))")
             try FileManager.default.createDirectory(at: folder, withIntermediateDirectories: true)
             defer { try? FileManager.default.removeItem(at: folder) }

@@ -59,7 +59,7 @@ extension Processes {
 
             let client = cluster.client(cluster.nodes[0])
             let tokens: [TokenReport]? = try? await client.tokens()
-            let hasRisen = await LocalCluster.eventually { try await client.status().featureLevel == 24 }
+            let hasRisen = await LocalCluster.eventually { try await client.status().featureLevel == UInt64(Release.featureLevel) }
             await client.shutdown()
             let descriptions: [String] = (tokens ?? []).map { $0.about }
             #expect(descriptions == ["reader"])

@@ -106,7 +106,7 @@ extension Processes {
 
         /// A region that is asked for is away: the version is published, the failure says so, and asking once more waits
         /// for the region too.
-        @Test func aCommitWaitsForTheRegionsNamed() async throws {
+        @Test(.long) func aCommitWaitsForTheRegionsNamed() async throws {
             let desk = try Desk(isShared: false)
             defer { desk.cluster.end() }
             _ = desk.good("put", "data", try desk.file("one"), "/one", "--region", "a", "--wait", "all")

@@ -1,6 +1,7 @@
 import Comparison
 import FileAPI
 import Primitives
+import SettingsFiles
 import TestSupport
 import Testing
 

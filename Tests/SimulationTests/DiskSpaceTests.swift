@@ -1,4 +1,5 @@
 import Comparison
+import SettingsFiles
 import Testing
 import Workloads
 

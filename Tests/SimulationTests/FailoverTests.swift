@@ -3,6 +3,7 @@ import Comparison
 import Membership
 import NodeCore
 import Primitives
+import SettingsFiles
 import TestSupport
 import Testing
 import Workloads

@@ -1,7 +1,9 @@
 import Comparison
 import Primitives
 import Reports
+import SettingsFiles
 import Simulation
+import TestSupport
 import Testing
 import Workloads
 
@@ -58,7 +60,7 @@ import Workloads
         #expect(try ComparisonReport(json: report.json()) == report)
     }
 
-    @Test func bothKindsGoOnAcrossACutLink() async throws {
+    @Test(.enabled(if: Tier.isLong, "runs in make test-long")) func bothKindsGoOnAcrossACutLink() async throws {
         let (regions, faults) = (["us-east-1", "eu-west-1", "ap-northeast-1"], FaultOptions(duration: .seconds(20), cutsLink: true))
         let report = try await Self.report(regions, faults: faults)
         let records = try #require(report.faults?.records)
@@ -71,7 +73,7 @@ import Workloads
         await #expect(throws: ComparisonError.self) { try await Self.report(Array(regions.prefix(2)), faults: faults) }
     }
 
-    @Test func theSameSeedGivesTheSameFaults() async throws {
+    @Test(.enabled(if: Tier.isLong, "runs in make test-long")) func theSameSeedGivesTheSameFaults() async throws {
         let regions = ["us-east-1", "eu-west-1"]
         let first = try await Self.report(regions)
         let second = try await Self.report(regions)

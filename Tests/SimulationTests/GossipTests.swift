@@ -1,6 +1,7 @@
 import Comparison
 import Membership
 import Primitives
+import SettingsFiles
 import Testing
 
 @testable import Simulation

@@ -1,5 +1,6 @@
 import Comparison
 import NodeCore
+import SettingsFiles
 import TestSupport
 import Testing
 
@@ -13,10 +14,10 @@ import Testing
         return run.run().violations
     }
 
-    @Test(arguments: Tier.cases(1...50 as ClosedRange<UInt64>, quick: 3))
+    @Test(arguments: Tier.cases(1...50 as ClosedRange<UInt64>, quick: 1))
     func mountsKeepWhatWasAcknowledged(seed: UInt64) throws { #expect(try violations(seed: seed) == []) }
 
-    @Test func aFormerExclusiveWriterIsCaught() throws {
+    @Test(.enabled(if: Tier.isLong, "runs in make test-long")) func aFormerExclusiveWriterIsCaught() throws {
         var scenario = try Scenario(settings: SettingsLibrary.scenario("mount-failover"), map: SettingsLibrary.map("aws"))
         scenario.mounts[0].isExclusive = true
         #expect(Simulation.run(scenario, seed: 1).violations == [])
@@ -53,7 +54,7 @@ import Testing
         #expect(Simulation.run(scenario, seed: try #require(seed)).violations == [])
     }
 
-    @Test(arguments: [NodeMutant.attemptForgotten, .receiptsIgnored])
+    @Test(.enabled(if: Tier.isLong, "runs in make test-long"), arguments: [NodeMutant.attemptForgotten, .receiptsIgnored])
     func aFaultyFailoverIsCaught(mutant: NodeMutant) throws {
         #expect(try (1...10).contains { try violations(seed: $0, mutant: mutant).contains { $0.kind == .content } })
     }

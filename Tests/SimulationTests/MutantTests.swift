@@ -1,6 +1,7 @@
 import Comparison
 import Foundation
 import Primitives
+import SettingsFiles
 import StorageSimulation
 import TestSupport
 import Testing
@@ -41,14 +42,19 @@ import Testing
         #expect(Self.pins.map(\.mutant.rawValue).sorted() == Mutant.allCases.map(\.rawValue).sorted())
     }
 
-    @Test(arguments: pins) func isSeenAsWhatItIs(pin: Pin) throws {
+    /// The quick tier shows that each checker catches one fault.
+    static let firstOfEachKind = pins.filter { pin in pins.first { $0.mutant.kind == pin.mutant.kind }?.mutant == pin.mutant }
+
+    @Test(arguments: Tier.value(quick: firstOfEachKind, long: pins)) func isSeenAsWhatItIs(pin: Pin) throws {
         let result = Simulation.run(try pin.scenario(), seed: pin.seed, mutant: pin.mutant, storage: NodeStorage.maker())
         let kinds = Set(result.violations.map(\.kind))
         #expect(kinds.contains(pin.mutant.kind), "seen as \(kinds.map(\.rawValue).sorted())")
     }
 
     /// Without stall detection, reads still succeed in the second world. Only its writes show the fault.
-    @Test(arguments: [(Mutant.noRelays, 93), (.stallsIgnored, 993)] as [(Mutant, UInt64)])
+    @Test(
+        .enabled(if: Tier.isLong, "runs in make test-long"),
+        arguments: [(Mutant.noRelays, 93), (.stallsIgnored, 993)] as [(Mutant, UInt64)])
     func theSwarmSeesAFaultThatIsNotRoutedAround(mutant: Mutant, seed: UInt64) {
         let scenario = Scenario.swarm(Self.map, seed: seed)
         let found = Simulation.run(scenario, seed: seed, mutant: mutant, storage: NodeStorage.maker()).violations

@@ -1,5 +1,6 @@
 import Comparison
 import Primitives
+import SettingsFiles
 import TestSupport
 import Testing
 
@@ -26,7 +27,7 @@ import Testing
     }
 
     /// The same seed comes to the same end, also of what the clients did.
-    @Test func aRunIsRepeatable() throws {
+    @Test(.enabled(if: Tier.isLong, "runs in make test-long")) func aRunIsRepeatable() throws {
         let scenario = try Self.scenario().shortened(to: 25)
         let (first, second) = (Simulation.run(scenario, seed: 7), Simulation.run(scenario, seed: 7))
         #expect(first.traceHash == second.traceHash && first.statistics.nfs == second.statistics.nfs)
@@ -42,7 +43,7 @@ import Testing
 
     /// A region is cut off for longer than a lease, and its clients hold locks and ask their servers for nothing. They stop counting on these
     /// before others get them.
-    @Test func whoIsCutOffDoesNotCountOnItsLocks() throws {
+    @Test(.enabled(if: Tier.isLong, "runs in make test-long")) func whoIsCutOffDoesNotCountOnItsLocks() throws {
         var scenario = try Self.scenario().shortened(to: 160)
         let (home, away) = (RegionID("us-east-1"), RegionID("eu-west-1"))
         scenario.nfsClients = [

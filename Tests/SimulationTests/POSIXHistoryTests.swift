@@ -1,5 +1,6 @@
 import Comparison
 import Primitives
+import SettingsFiles
 import TestSupport
 import Testing
 import Workloads

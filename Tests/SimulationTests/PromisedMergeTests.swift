@@ -14,13 +14,6 @@ import Testing
         let own: [StagedChange]
         let becomes: [Int: UInt64]
         let conflicts: [Int]
-        var isByPath = false
-
-        func byPath() -> Meeting {
-            var copy = self
-            copy.isByPath = true
-            return copy
-        }
 
         init(
             _ words: String, _ others: [StagedChange], _ head: [Int: UInt64], _ own: [StagedChange], _ becomes: [Int: UInt64],
@@ -31,44 +24,25 @@ import Testing
         }
     }
 
-    static let meetings = byInode + byPath.map { $0.byPath() }
-
-    private static let byPath = [
-        Meeting("by path, both edit it", [.edit(0, 20)], [0: 20, 1: 11], [.edit(0, 30)], [0: 30, 1: 11], [0]),
-        Meeting("by path, replaced, then renamed", [.put(0, 20)], [0: 20, 1: 11], [.move(0, to: 2)], [2: 20, 1: 11], []),
-        Meeting("by path, renamed, then edited", [.move(0, to: 2)], [2: 10, 1: 11], [.edit(0, 30)], [0: 30, 2: 10, 1: 11], [0]),
-        Meeting("by path, both remove it", [.remove(0)], [1: 11], [.remove(0)], [1: 11], [0]),
-        Meeting("by path, both rename it", [.move(0, to: 2)], [2: 10, 1: 11], [.move(0, to: 3)], [2: 10, 3: 10, 1: 11], [3]),
-        Meeting("by path, both rename it alike", [.move(1, to: 0)], [0: 11], [.move(1, to: 0)], [0: 11], [1]),
-        Meeting("by path, renamed, then rotated", [.move(1, to: 0)], [0: 11], [.move(0, to: 2), .move(1, to: 0)], [0: 11, 2: 11], [0]),
+    static let meetings = [
+        Meeting(" both edit it", [.edit(0, 20)], [0: 20, 1: 11], [.edit(0, 30)], [0: 30, 1: 11], [0]),
+        Meeting(" replaced, then renamed", [.put(0, 20)], [0: 20, 1: 11], [.move(0, to: 2)], [2: 20, 1: 11], []),
+        Meeting(" renamed, then edited", [.move(0, to: 2)], [2: 10, 1: 11], [.edit(0, 30)], [0: 30, 2: 10, 1: 11], [0]),
+        Meeting(" both remove it", [.remove(0)], [1: 11], [.remove(0)], [1: 11], [0]),
+        Meeting(" both rename it", [.move(0, to: 2)], [2: 10, 1: 11], [.move(0, to: 3)], [2: 10, 3: 10, 1: 11], [3]),
+        Meeting(" both rename it alike", [.move(1, to: 0)], [0: 11], [.move(1, to: 0)], [0: 11], [1]),
+        Meeting(" renamed, then rotated", [.move(1, to: 0)], [0: 11], [.move(0, to: 2), .move(1, to: 0)], [0: 11, 2: 11], [0]),
         Meeting(
-            "by path, renamed, then rotated downward", [.move(0, to: 1)], [1: 10], [.move(1, to: 2), .move(0, to: 1)], [1: 10, 2: 10], [1]),
-        Meeting("by path, another put in its place, then removed", [.move(1, to: 0)], [0: 11], [.remove(0)], [:], [0]),
-    ]
-
-    private static let byInode = [
-        Meeting("both edit it", [.edit(0, 20)], [0: 20, 1: 11], [.edit(0, 30)], [0: 30, 1: 11], [0]),
+            " renamed, then rotated downward", [.move(0, to: 1)], [1: 10], [.move(1, to: 2), .move(0, to: 1)], [1: 10, 2: 10], [1]),
+        Meeting(" another put in its place, then removed", [.move(1, to: 0)], [0: 11], [.remove(0)], [:], [0]),
         Meeting("edited, then renamed", [.edit(0, 20)], [0: 20, 1: 11], [.move(0, to: 2)], [2: 20, 1: 11], []),
-        Meeting("renamed, then edited", [.move(0, to: 2)], [2: 10, 1: 11], [.edit(0, 30)], [2: 30, 1: 11], []),
         Meeting("removed, then edited", [.remove(0)], [1: 11], [.edit(0, 30)], [0: 30, 1: 11], [0]),
         Meeting("removed, then renamed", [.remove(0)], [1: 11], [.move(0, to: 2)], [2: 10, 1: 11], [2]),
-        Meeting("removed, then replaced", [.remove(0)], [1: 11], [.put(0, 30)], [0: 30, 1: 11], [0]),
         Meeting("edited, then removed", [.edit(0, 20)], [0: 20, 1: 11], [.remove(0)], [1: 11], [0]),
-        Meeting("both remove it", [.remove(0)], [1: 11], [.remove(0)], [1: 11], []),
-        Meeting("both rename it", [.move(0, to: 2)], [2: 10, 1: 11], [.move(0, to: 3)], [3: 10, 1: 11], [2]),
-        Meeting("both rename it alike", [.move(0, to: 2)], [2: 10, 1: 11], [.move(0, to: 2)], [2: 10, 1: 11], []),
-        Meeting("renamed, then removed", [.move(0, to: 2)], [2: 10, 1: 11], [.remove(0)], [2: 10, 1: 11], [2]),
         Meeting("renamed, then its name taken", [.move(0, to: 2)], [2: 10, 1: 11], [.put(2, 30)], [2: 30, 1: 11], [2]),
-        Meeting("renamed, then replaced where it was", [.move(0, to: 2)], [2: 10, 1: 11], [.put(0, 30)], [0: 30, 2: 10, 1: 11], []),
         Meeting("both make a file", [.put(5, 20)], [0: 10, 1: 11, 5: 20], [.put(5, 30)], [0: 10, 1: 11, 5: 30], [5]),
         Meeting("replaced, then edited", [.put(0, 20)], [0: 20, 1: 11], [.edit(0, 30)], [0: 30, 1: 11], [0]),
         Meeting("another put in its place, then edited", [.move(1, to: 0)], [0: 11], [.edit(0, 30)], [0: 30], [0]),
-        Meeting(
-            "exchanged, then both edited", [.move(0, to: 2), .move(1, to: 0), .move(2, to: 1)], [0: 11, 1: 10],
-            [.edit(0, 30), .edit(1, 31)], [0: 31, 1: 30], []),
-        Meeting(
-            "removed and another put in its place, then both edited", [.move(1, to: 0)], [0: 11], [.edit(0, 30), .edit(1, 31)],
-            [0: 30, 1: 31], [0]),
     ]
 
     /// What the checker says where the second commit became `files` and was told of `conflicts`.
@@ -86,7 +60,7 @@ import Testing
                 number, at: Int64(version) * 10 + 5, version: version,
                 conflicts: conflicts.map { ToldConflict(path: Client.path($0), losing: losing) },
                 isEmpty: false)
-            versions.append(VolumeChecker.Version(number: version, commit: number, files: files, isMergedByPath: meeting.isByPath))
+            versions.append(VolumeChecker.Version(number: version, commit: number, files: files))
         }
         commit([.put(0, 10), .put(1, 11)], base: 0, [0: 10, 1: 11], [])
         commit(meeting.others, base: 1, meeting.head, [])

@@ -1,5 +1,7 @@
 import Comparison
 import Primitives
+import SettingsFiles
+import TestSupport
 import Testing
 
 @testable import Simulation
@@ -24,7 +26,7 @@ import Testing
     }
 
     /// What a scenario expects of gaps is checked in a replay too, though nobody asks for a time line there.
-    @Test(arguments: ScenarioTests.files.filter { $0.hasPrefix("home-region-") })
+    @Test(.enabled(if: Tier.isLong, "runs in make test-long"), arguments: ScenarioTests.files.filter { $0.hasPrefix("home-region-") })
     func aReplayComesToTheSameVerdict(name: String) throws {
         let text = try String(contentsOf: ScenarioTests.folder.appendingPathComponent(name), encoding: .utf8)
         var scenario = try Scenario(settings: SettingsFile.parse(text, name: name), map: Self.map)

@@ -2,6 +2,7 @@ import Comparison
 import FileAPI
 import NodeCore
 import Primitives
+import SettingsFiles
 import TestSupport
 import Testing
 import Workloads

@@ -1,8 +1,10 @@
 import Comparison
 import Foundation
 import Primitives
+import SettingsFiles
 import Simulation
 import StorageSimulation
+import TestSupport
 import Testing
 import Workloads
 
@@ -40,14 +42,17 @@ import Workloads
         #expect(drawn.allSatisfy { !$0.hasGaps } && drawn.contains { $0.regions.count == 3 })
     }
 
-    /// Some of them, as far as a debug build runs them in seconds.
-    @Test(arguments: [
-        "steady-3", "steady-5", "steady-12", "roaming-writer", "log-rot", "home-region-lost", "bit-rot", "clock-jumps", "full-disks",
-        "rolling-upgrade", "poisoned-upgrade", "wire-mismatch", "power-failures", "core-goes-on", "join-and-leave", "replica-moves",
-        "rolling-partitions", "slow-disk", "slow-node", "flapping-link", "home-region-cut-off", "shared-names", "collection", "vouching",
-        "surplus-copies", "leaderless-listing", "slow-survivors", "gossip-15", "gossip-lan-15", "gossip-starved-15", "gossip-100",
-        "clone-corruption", "large-trees",
-    ])
+    /// Those that a debug build runs in seconds. The quick tier takes one for each kind of fault.
+    @Test(
+        arguments: Tier.cases(
+            [
+                "steady-3", "home-region-lost", "bit-rot", "clock-jumps", "full-disks", "wire-mismatch", "replica-moves", "collection",
+                "gossip-15", "large-trees", "steady-5", "steady-12", "roaming-writer", "log-rot", "rolling-upgrade", "poisoned-upgrade",
+                "power-failures", "core-goes-on", "join-and-leave", "rolling-partitions", "slow-disk", "slow-node", "flapping-link",
+                "home-region-cut-off", "shared-names", "vouching", "surplus-copies", "leaderless-listing", "slow-survivors",
+                "gossip-lan-15",
+                "gossip-starved-15", "gossip-100", "clone-corruption",
+            ], quick: 10))
     func theyHold(name: String) throws {
         let text = try String(contentsOf: Self.folder.appendingPathComponent("\(name).yaml"), encoding: .utf8)
         let scenario = try #require(try Self.read(text))
@@ -62,7 +67,7 @@ import Workloads
     }
 
     /// Another takes too long for that: the first seconds of its load, and all that is checked then but what it expects of the whole.
-    @Test(arguments: [("committers-200", 2)])
+    @Test(.enabled(if: Tier.isLong, "runs in make test-long"), arguments: [("committers-200", 2)])
     func theyHoldForAWhile(name: String, seconds: Int) throws {
         let text = try String(contentsOf: Self.folder.appendingPathComponent("\(name).yaml"), encoding: .utf8)
         let scenario = try #require(try Self.read(text)).shortened(to: seconds)

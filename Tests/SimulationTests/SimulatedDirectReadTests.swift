@@ -2,6 +2,7 @@ import Catalog
 import Comparison
 import FileAPI
 import Primitives
+import SettingsFiles
 import Testing
 import Workloads
 

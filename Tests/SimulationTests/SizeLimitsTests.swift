@@ -1,5 +1,6 @@
 import Comparison
 import Consensus
+import SettingsFiles
 import Testing
 import Workloads
 

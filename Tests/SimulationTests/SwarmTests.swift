@@ -1,6 +1,7 @@
 import Catalog
 import Comparison
 import Primitives
+import SettingsFiles
 import StorageSimulation
 import TestSupport
 import Testing
@@ -14,7 +15,7 @@ import Testing
     private static let earlyOutages: [UInt64: Int] = [31: 13]
 
     /// Ten seeds a batch. A failure says which command repeats it.
-    @Test(arguments: Tier.cases(0..<20 as Range<UInt64>, quick: 3))
+    @Test(arguments: Tier.cases(0..<20 as Range<UInt64>, quick: 2))
     func whatIsPromisedHolds(batch: UInt64) {
         for seed in (batch * 10 + 1)...(batch * 10 + 10) {
             let result = Simulation.run(Scenario.swarm(Self.map, seed: seed).thorough, seed: seed, storage: NodeStorage.maker())
@@ -26,6 +27,7 @@ import Testing
 
     /// Seeds that once found something; what it was stands beside them.
     @Test(
+        .enabled(if: Tier.isLong, "runs in make test-long"),
         arguments: [
             // A commit brought a file back that another had removed, and did not say so.
             1, 5, 10, 11,
@@ -45,6 +47,7 @@ import Testing
     }
 
     @Test(
+        .enabled(if: Tier.isLong, "runs in make test-long"),
         arguments: [
             // Of two regions, the home gets the majority of the voters once a second machine joins it, so it cannot stay broken.
             920_462,
@@ -197,6 +200,7 @@ import Testing
     /// the final survey, a recovery counts a first voter that never had a replica, a lagging replica meets two attempts at a clone, a
     /// crash undoes the deletion of a replica, and a replica that a move has dropped is still loading.
     @Test(
+        .enabled(if: Tier.isLong, "runs in make test-long"),
         arguments: [
             174, 637, 3_724, 10_796, 10_868, 71_189, 200_880, 201_546, 950_135, 3_000_236, 4_006_697, 6_009_258, 7_004_581, 7_007_587,
         ] as [UInt64])
@@ -212,7 +216,7 @@ import Testing
     @Test func mostWorldsRunAtTheNewestLevel() {
         let levels = (1...600 as ClosedRange<UInt64>).map { Scenario.swarm(Self.map, seed: $0).options.firstLevel }
         #expect(levels.count { $0 == .newest } > 450)
-        #expect(Set(levels.map(\.rawValue)) == [4, 6, 10, 18, FeatureLevel.newest.rawValue])
+        #expect(Set(levels) == [.floor, .newest])
     }
 
     @Test func theSameSeedGivesTheSameTrace() {

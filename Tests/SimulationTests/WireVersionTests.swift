@@ -1,6 +1,9 @@
+import Catalog
 import Comparison
+import FileAPI
 import NodeCore
 import Primitives
+import SettingsFiles
 import Testing
 import Workloads
 
@@ -38,32 +41,17 @@ import Workloads
         #expect(sim.world.statistics.newerDatagrams == newer && sim.world.statistics.unreadDatagrams == unread)
     }
 
-    /// Nodes that are asked where the time went, and such that could not read the question.
-    @Test func olderProgramsGetWhatTheyCanRead() throws {
-        let scenario = try Scenario(settings: SettingsLibrary.scenario("older-programs"), map: SwarmTests.map)
-        let result = Simulation.run(scenario, seed: 1)
-        #expect(result.violations.isEmpty, "atoll simulate older-programs: \(result.violations.map(\.description))")
-        #expect(result.statistics.newerMessages > 100)
-    }
-
-    /// Who sends an older program what it can not read is seen, unless nobody has told it yet that the other is older.
-    @Test func whatAnOlderProgramCanNotReadIsSeen() throws {
+    @Test(arguments: [false, true]) func aReasonCodeForThePreviousReleaseIsSeen(isUpgraded: Bool) throws {
         let map = try SettingsLibrary.map("toy")
-        let machines = map.regions.map { WorldOptions.Machines(region: $0.id, count: 1) }
-        var sim = Simulator(World(WorldOptions(map: map, machines: machines), seed: 5))
+        var options = WorldOptions(map: map, machines: map.regions.map { WorldOptions.Machines(region: $0.id, count: 1) })
+        options.firstLevel = isUpgraded ? .newest : .floor
+        var sim = Simulator(World(options, seed: 5))
         for node in sim.world.hosts.indices { sim.world.after(Int64(node) * 10_000_000, .fault(.restart(node))) }
         sim.run(until: 10 * Self.second)
-        let question = Message.tellingCall(CallID(1), .renew([]))
-        sim.world.send(question, nil, .control, 0, sim.world.hosts[1].id)
-        #expect(sim.world.statistics.unreadMessages == 0)
-        let oldest = Program.current.versions.lowerBound
-        sim.apply(.upgrade(1, oldest: oldest, newest: oldest, isPoisoned: false))
-        sim.world.send(question, nil, .control, 0, sim.world.hosts[1].id)
-        #expect(sim.world.statistics.unreadMessages == 1 && sim.world.violations.isEmpty)
-        sim.run(until: sim.world.now + 20 * Self.second)
-        #expect(sim.world.missingMembers() == nil && sim.world.violations.isEmpty)
-        sim.world.send(question, nil, .control, 0, sim.world.hosts[1].id)
-        #expect(sim.world.violations.map(\.kind) == [.format])
+        sim.world.send(.answer(CallID(1), .failed(.throttled)), nil, .control, 0, sim.world.hosts[1].id)
+        #expect(sim.world.violations.isEmpty)
+        sim.world.send(.answer(CallID(1), .failed(.throttled.encodingReason(true))), nil, .control, 0, sim.world.hosts[1].id)
+        #expect(sim.world.violations.map(\.kind) == (isUpgraded ? [] : [.format]))
     }
 
     /// Whoever speaks the new version alone is not heard by those of the old one, on connections or in datagrams.

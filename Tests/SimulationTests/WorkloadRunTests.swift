@@ -2,6 +2,7 @@ import Comparison
 import Foundation
 import Primitives
 import Reports
+import SettingsFiles
 import Simulation
 import Testing
 import Workloads

@@ -248,15 +248,15 @@ import Testing
         #expect(try disk.names("/snapshots/pages") == ["notes.txt"] && store.usage.pages == 0)
     }
 
-    @Test func aSeedStaysUntilASnapshotHasItsTree() throws {
+    @Test func anImageStaysUntilASnapshotHasItsTree() throws {
         let copy = try Self.large.clone(info: CommitInfo(), time: WallTime(nanoseconds: 3))
-        try store.saveSeed(machine(copy), of: clone)
+        try store.saveImage(machine(copy), of: clone)
         try save(NamespaceState(settings: NamespaceSettings(salt: 9), time: WallTime(nanoseconds: 0)), of: clone, at: 1)
         disk.restart(losesPower: true)
         let reopened = try ReplicaSnapshots("/snapshots", system: disk)
         try reopened.beginLoading([recovered(clone, at: 1)])
         let restored = try ReplicaStorage.restore([recovered(clone, at: 1)], reopened)
-        #expect(restored.seeds(of: clone).map(\.digest) == [machine(copy).digest])
+        #expect(restored.images(of: clone).map(\.digest) == [machine(copy).digest])
         let written = try reopened.save(clone, SnapshotMetadata(index: 2, term: 1, configuration: .empty), machine(copy)) { true }
         #expect(written?.pages == 0)
         #expect(try disk.names("/snapshots/2") == ["2-1.snap"])

@@ -1,5 +1,5 @@
-import Comparison
 import Primitives
+import SettingsFiles
 import Simulation
 import Storage
 import StorageSimulation

@@ -1,6 +1,6 @@
-import Comparison
 import Foundation
 import Primitives
+import SettingsFiles
 import Simulation
 import Storage
 import StorageSimulation
@@ -20,7 +20,7 @@ import Testing
     }
 
     /// Six seeds a batch. A failure says which command repeats it.
-    @Test(arguments: Tier.cases(0..<10 as Range<UInt64>, quick: 2))
+    @Test(arguments: Tier.cases(0..<10 as Range<UInt64>, quick: 1))
     func whatIsPromisedHolds(batch: UInt64) {
         for seed in (1_000 + batch * 6)..<(1_006 + batch * 6) {
             let result = run(seed)
@@ -33,6 +33,7 @@ import Testing
 
     /// Seeds that once found something; what it was stands beside them.
     @Test(
+        .enabled(if: Tier.isLong, "runs in make test-long"),
         arguments: [
             // A snapshot was recorded while older writes waited for room on a full disk: the log refused them afterwards.
             35, 101,

@@ -283,14 +283,14 @@ import Testing
     }
 
     @Test func dataThatIsScannedOftenGetsThePageCache() {
-        var history = DirectReader.History()
+        var history = UncachedReader.History()
         let small = (0..<3).map { _ in (0..<100).count { history.count(3, at: UInt64($0)) } }
         let large = (0..<3).map { _ in (0..<5_000).count { history.count(4, at: UInt64($0)) } }
         #expect(small == [0, 0, 100] && large == [0, 0, 0])
     }
 
     @Test func manyConcurrentReadsDoNotMakeADiskSlow() {
-        var gauge = DirectReader.Gauge()
+        var gauge = UncachedReader.Gauge()
         let now = ContinuousClock.now
         // About 1 GB/s in total, then about 110 MB/s.
         for _ in 0..<128 { gauge.record(1 << 20, in: .milliseconds(30), inFlight: 32, at: now) }
@@ -300,7 +300,7 @@ import Testing
     }
 
     @Test func aSlowDiskGetsThePageCacheForAWhile() {
-        var gauge = DirectReader.Gauge()
+        var gauge = UncachedReader.Gauge()
         let now = ContinuousClock.now
         for _ in 0..<256 { gauge.record(1 << 20, in: .milliseconds(2), at: now) }
         #expect(gauge.isFast(at: now))

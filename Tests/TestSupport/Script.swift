@@ -58,8 +58,8 @@ public struct ScriptError: Error, CustomStringConvertible {
 /// With ATOLL_REWRITE=1 in the environment the files are rewritten to what was seen.
 public enum Script {
     /// Every `.txt` of the folder `Scripts` beside the calling test, sorted by name.
-    public static func files(beside test: String = #filePath) -> [URL] {
-        let folder = URL(fileURLWithPath: test).deletingLastPathComponent().appendingPathComponent("Scripts")
+    public static func files(in name: String = "Scripts", beside test: String = #filePath) -> [URL] {
+        let folder = URL(fileURLWithPath: test).deletingLastPathComponent().appendingPathComponent(name)
         let names = (try? FileManager.default.contentsOfDirectory(atPath: folder.path)) ?? []
         return names.filter { $0.hasSuffix(".txt") }.sorted().map { folder.appendingPathComponent($0) }
     }

@@ -50,9 +50,10 @@ import Testing
             "Primitives", "FileAPI", "Catalog", "Consensus", "Namespace", "FileServer", "Membership", "Placement", "NodeCore",
             "NFSProtocol", "Workloads",
         ],
+        "SettingsFiles": ["Primitives", "Workloads", "BuiltinAssets"],
         "Comparison": [
             "Primitives", "FileAPI", "FileService", "FileTrace", "Catalog", "Placement", "Workloads", "Reports", "Simulation",
-            "BuiltinAssets",
+            "SettingsFiles",
         ],
         "StorageSimulation": [
             "CSQLite", "Primitives", "Chunks", "Encryption", "Consensus", "Namespace", "NodeCore", "Storage", "ReplicaStorage",
@@ -61,11 +62,12 @@ import Testing
         "Console": ["CLinux", "Primitives", "FileAPI", "APISchema", "FileService"],
         "PacketRouter": ["CLinux", "Primitives", "Transport"],
         "LocalCluster": [
-            "Primitives", "FileAPI", "APISchema", "NodeAPI", "Transport", "APIClient", "Workloads", "Comparison", "Console", "PacketRouter",
+            "Primitives", "FileAPI", "APISchema", "NodeAPI", "Transport", "APIClient", "Workloads", "SettingsFiles", "Console",
+            "PacketRouter",
             "S3Client", "Encryption",
         ],
         "FileCommands": [
-            "CLinux", "Primitives", "FileAPI", "APISchema", "FileService", "APIClient", "Workloads", "Reports", "Comparison", "Console",
+            "CLinux", "Primitives", "FileAPI", "APISchema", "FileService", "APIClient", "Workloads", "SettingsFiles", "Console",
             "LocalCluster",
         ],
         "MountHost": [
@@ -79,7 +81,8 @@ import Testing
         ],
         "Experiments": [
             "Primitives", "FileAPI", "APISchema", "FileService", "FileTrace", "Storage", "APIClient", "FUSEMount", "Workloads", "Reports",
-            "Simulation", "Comparison", "StorageSimulation", "Console", "LocalCluster", "MountHost", "NodeAPI", "NodeRuntime",
+            "Simulation", "Comparison", "SettingsFiles", "StorageSimulation", "Console", "LocalCluster", "MountHost", "NodeAPI",
+            "NodeRuntime",
         ],
         "MountChecker": [
             "CLinux", "Primitives", "FileAPI", "APISchema", "APIClient", "Simulation", "Console", "LocalCluster", "MountHost",
@@ -97,7 +100,7 @@ import Testing
         "BucketImport": ["Primitives", "FileAPI", "APISchema", "APIClient", "S3Client", "Console", "LocalCluster", "Transfers"],
         "NodeServer": [
             "CLinux", "Primitives", "FileAPI", "APISchema", "NodeAPI", "Transport", "NodeRuntime", "APIClient", "HTTPAPI", "NFSServer",
-            "Storage", "S3Client", "S3Gateway", "Workloads", "Comparison", "Console", "LocalCluster",
+            "Storage", "S3Client", "S3Gateway", "Workloads", "SettingsFiles", "Console", "LocalCluster",
         ],
         "Diagnostics": [
             "Primitives", "Chunks", "FileAPI", "APISchema", "Catalog", "Consensus", "Namespace", "NodeCore", "NodeAPI", "Storage",
@@ -178,6 +181,13 @@ import Testing
                 }
             }
         }
+    }
+
+    /// Otherwise an edit of the node's core would rebuild them.
+    @Test(arguments: ["LocalCluster", "FileCommands", "Transfers", "BucketImport", "Backup", "MountHost", "CSIDriver", "HTTPAPI"])
+    func commandsDoNotDependOnTheCore(target: String) {
+        func reaches(_ name: String) -> Bool { name == "NodeCore" || Self.table[name, default: []].contains(where: reaches) }
+        #expect(!reaches(target))
     }
 
     /// A table that says nothing of a target would let it import anything.

@@ -4,7 +4,7 @@ import Testing
 /// Code decides by `FileFailure.Reason`, never by an error's text.
 @Suite struct WordingTests {
     private static let exempt: Set = [
-        "FileFailure+Reasons.swift",
+        "FileFailure+ReleasedForm.swift",
         // These only reword a message for the terminal.
         "CommandFailure.swift", "FailureNames.swift",
         // This reads the text of a TLS library.
@@ -49,7 +49,7 @@ import Testing
     ])
     func aDecisionIsFound(line: String) throws { #expect(try Self.decisions(in: line).count == 1) }
 
-    /// Released programs compare these texts, the Python SDK among them. They are written where no constant of FileAPI is used.
+    /// Programs of feature level 24 compare these texts, and so does the decoder of the released form. They are written where no constant of FileAPI is used.
     @Test(arguments: [
         ("APISchema", #"operation: "decode""#),
         ("Catalog", #""Invalid \(kind.objectWord) name: "#),

@@ -149,14 +149,13 @@ import Testing
         #expect(try Refusal(xdr: refusal.xdrBytes) == refusal)
     }
 
-    @Test func directoriesAreNamedFromWireVersion5() throws {
+    @Test func anOldHelloIsReadFarEnoughToBeRefused() throws {
         var hello = Self.sample()
         (hello.directory, hello.expectedDirectory) = (11, 12)
         #expect(try Hello(header: hello.xdrBytes) == hello)
         var older = hello
         older.newest = 4
-        #expect(older.xdrBytes.count == hello.xdrBytes.count - 16)
-        #expect(try Hello(header: older.xdrBytes).directory == 0)
+        #expect(try Hello(header: Array(older.xdrBytes.dropLast(16))).newest == 4)
     }
 
     @Test func aNewerHelloMayHaveMoreFields() throws {

@@ -38,6 +38,8 @@ package enum APIHeader {
     package static let node = "atoll-node"
     /// Reply of `/healthz`: `NodeReport.fingerprint`.
     package static let fingerprint = "atoll-fingerprint"
+    /// Request: the highest feature level that the client supports.
+    package static let featureLevel = "atoll-feature-level"
     /// Request: how often nodes have forwarded it.
     package static let hops = "atoll-hops"
     /// Request: the region of each node that has forwarded it.

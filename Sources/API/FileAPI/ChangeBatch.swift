@@ -9,7 +9,7 @@ package struct ChangeBatch: Hashable, Sendable {
     package static let changeLimit = 1_024
     package static let contentLimit = 4 << 20
     package static let fileLimit = 64 << 10
-    /// The larger limit of one file for a volume's mount: in a `fill` (see `SessionStatus.acceptsLargeFills`) and in `readFiles`.
+    /// The larger limit of one file for a volume's mount: in a `fill`  and in `readFiles`.
     package static let mountFileLimit = 512 << 10
 
     package enum Action: Hashable, Sendable {

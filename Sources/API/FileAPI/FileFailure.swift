@@ -97,8 +97,12 @@ package struct FileFailure: Error, Hashable, Sendable, CustomStringConvertible {
     package let cause: String
     /// What to do next; empty where there is nothing to add.
     package let hint: String
+    package private(set) var reason: Reason?
+    /// See `encodingReason`. It is not compared.
+    package internal(set) var encodesReason = false
 
-    package init(_ code: Code, operation: String, object: String, cause: String, hint: String = "") {
+    package init(_ code: Code, operation: String, object: String, cause: String, hint: String = "", reason: Reason? = nil) {
+        self.reason = reason
         self.code = code
         self.operation = operation
         self.object = object

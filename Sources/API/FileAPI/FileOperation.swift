@@ -276,7 +276,7 @@ package struct CommitOptions: Hashable, Sendable {
     package var setsAside = false
     /// The changes are those of a mount that has died. They are set aside if others have since changed a directory that they touch.
     package var isRecovered = false
-    /// The changes are set aside if they conflict with those of others. Nodes below feature level 17 ignore this.
+    /// The changes are set aside if they conflict with those of others.
     package var yields = false
     /// The message by which a node recognises the checkpoint of an import.
     package static let checkpointMessage = "checkpoint of an import; no visible change"
@@ -302,6 +302,6 @@ package enum ReloadMode: Hashable, Sendable {
     /// As `latest`, and refused while files are open.
     case strict
     /// As `local`, for a reload that no user has requested. It fails with `busy` if a file that is open for writing has changed or the
-    /// session's changes are set aside, and with `conflict` if nothing is newer. Requires feature level 20.
+    /// session's changes are set aside, and with `conflict` if nothing is newer.
     case lossless
 }

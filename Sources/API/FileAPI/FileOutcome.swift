@@ -137,7 +137,7 @@ package struct FileAttributes: Hashable, Sendable {
     /// Of a directory that is told with a change of its names, and was changed by nobody since: its `changeID` right before (what NFS calls an
     /// atomic change_info4). Nil where that is not known; it does not travel among the attributes.
     package var changedFrom: UInt64?
-    /// When it was made. It travels beside the attributes, between nodes of wire version 4 (`FileResult`); nil where it was not told.
+    /// When it was made. It travels beside the attributes, only between nodes (`FileResult`).
     package var born: WallTime?
     package init(
         inode: InodeID, type: FileType, mode: UInt32, links: UInt32, owner: UInt32, group: UInt32, size: UInt64, accessed: WallTime,
@@ -175,7 +175,7 @@ package struct FileEntry: Hashable, Sendable {
 package struct FilesystemStatistics: Hashable, Sendable {
     package var files: UInt64
     package var directories: UInt64
-    /// Bytes of content that are stored, of which the quota is: holes are free. Of older leaders the sizes of files, holes included.
+    /// Bytes of content that are stored, of which the quota is: holes are free.
     package var bytes: UInt64
     /// The quota: bytes that it may hold; nil for no bound.
     package var maximumBytes: UInt64?
@@ -196,7 +196,7 @@ extension FilesystemStatistics {
     /// What the quota leaves; nil without one.
     package var unusedQuota: UInt64? { maximumBytes.map { $0 - min($0, bytes) } }
 
-    /// Where nobody tells how much room there is (nodes of older programs), 1 PiB stands for it.
+    /// If no node reports its free space, 1 PiB stands for it.
     package var available: UInt64 { freeBytes ?? unusedQuota ?? (1 << 50) - min(1 << 50, bytes) }
 
     package var capacity: UInt64 {
@@ -288,22 +288,14 @@ package struct SessionStatus: Hashable, Sendable {
     package var lag: [RegionLag]
     /// Of a session that keeps its snapshot. `version` is then the last one that it loaded or published.
     package var origin: SnapshotOrigin?
-    /// Volumes: how often the session's snapshot has been replaced, as by a reload. Nil if the node is too old to report it.
+    /// Volumes: how often the session's snapshot has been replaced, as by a reload.  Nil for a network file system.
     package var reloads: UInt64?
     /// Whether the session accepts `batch` and `readFiles`.
     package var acceptsBatches = false
-    /// Volumes: whether every node accepts a `fill` of up to `ChangeBatch.mountFileLimit` bytes, as a successor session must.
-    package var acceptsLargeFills = false
     /// Volumes: no quota, limit or full disk is near, so a client may acknowledge changes before it sends them.
     package var hasRoom = false
     /// Resumable sessions: the client should take a new checkpoint, because its last one is unusable or keeps an old version.
     package var wantsCheckpoint = false
-    /// Whether the cluster supports `MountStep`.
-    package var acceptsMountSteps = false
-    /// Network file systems: whether the cluster supports sequenced changes and `MountStep.receipt`.
-    package var keepsReceipts = false
-    /// Network file systems: whether the cluster supports `MountStep.ifNamed`.
-    package var checksNames = false
     /// Volumes: no leader answered when the session began, and it has not reloaded since, so a newer version may exist.
     package var mayBeStale = false
     /// Volumes: the exclusive writer, as far as this node knows.

@@ -13,8 +13,6 @@ package struct Retention: Hashable, Sendable {
     package var ageSeconds: UInt64?
     /// Whether `versions` was set explicitly, and so limits the undo history too.
     package var isHardLimit: Bool
-    /// False below feature level 21.
-    package var hasUndoHistory = true
 
     package init(versions: UInt32, ageSeconds: UInt64?, isHardLimit: Bool = false) {
         self.versions = versions
@@ -22,8 +20,8 @@ package struct Retention: Hashable, Sendable {
         self.isHardLimit = isHardLimit
     }
 
-    /// For how long a deletion can be undone, unless a hard limit is reached first. Nil without an undo history.
-    package var undoSeconds: UInt64? { hasUndoHistory ? ageSeconds ?? 86_400 : nil }
+    /// For how long a deletion can be undone, unless a hard limit is reached first.
+    package var undoSeconds: UInt64 { ageSeconds ?? 86_400 }
 }
 
 /// New retention limits. A nil field keeps its value.

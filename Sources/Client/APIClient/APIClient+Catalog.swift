@@ -75,7 +75,7 @@ extension APIClient {
                 new.retention.writeFields(to: &$0)
             }
         }
-        return try await confirmingRegions(of: new, FilesystemReport(json: try await json(call)))
+        return try FilesystemReport(json: try await json(call))
     }
 
     /// Makes `new` with the content of a file system, or of a version of it. With `resumes`, a clone that fails is kept, and the same call

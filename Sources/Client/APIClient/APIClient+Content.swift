@@ -13,7 +13,7 @@ extension APIClient {
             var call = Call(.GET, "/v1/filesystems/\(filesystem)/content?max_age_ms=\(age)", object: "\(filesystem)", isRepeatable: false)
             call.timeout = min(max(deadline - .now, .milliseconds(100)), .seconds(30))
             do throws(FileFailure) { return try ContentHealth(json: try await json(call)) } catch {
-                guard error.code == .timedOut, error.has(.inSurvey), .now < deadline, !Task.isCancelled else { throw error }
+                guard error.code == .timedOut, error.failed(in: .survey), .now < deadline, !Task.isCancelled else { throw error }
             }
         }
     }
@@ -31,7 +31,6 @@ extension APIClient {
     }
 
     /// The voters of each file system as its replicas report them, which differ from the planned ones during a move.
-    /// Empty if the node runs an older version.
     package func presentVoters() async throws(FileFailure) -> [FilesystemID: [NodeID]] {
         var found: [FilesystemID: [NodeID]] = [:]
         for row in try await json(Call(.GET, "/v1/usage", object: "file systems")).array("filesystems") where row["voters"] != nil {

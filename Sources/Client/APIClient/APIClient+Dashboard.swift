@@ -5,7 +5,7 @@ package import Primitives
 
 /// The routes behind the dashboard.
 extension APIClient {
-    /// As `status`, with each replica's size in place of its digest. An older node reports no sizes.
+    /// As `status`, with each replica's size in place of its digest.
     package func statusWithSizes() async throws(FileFailure) -> NodeReport {
         try NodeReport(json: try await json(Call(.GET, "/v1/status?sizes=true", object: "node")))
     }

@@ -84,7 +84,7 @@ package struct Download: Sendable {
             var probe = call
             probe.headers = [("range", "bytes=\(offset)-\(offset + UInt64(window) - 1)")]
             do throws(FileFailure) { _ = try await client.collect(client.send(probe), probe) } catch {
-                return error.has(.inRead) && [.unavailable, .ioError, .corrupt].contains(error.code) ? error.withoutMark : nil
+                return error.failed(in: .read) && [.unavailable, .ioError, .corrupt].contains(error.code) ? error.withoutMark : nil
             }
         }
         return nil

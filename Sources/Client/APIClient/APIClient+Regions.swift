@@ -38,13 +38,4 @@ extension APIClient {
         call.timeout = .seconds(300)
         return try WarmReport(json: try await json(call))
     }
-
-    /// An older node may ignore the regions of a new volume, which would then be stored everywhere.
-    func confirmingRegions(of new: NewFilesystem, _ report: FilesystemReport) async throws(FileFailure) -> FilesystemReport {
-        guard new.settings.hasRegions, !report.settings.hasRegions else { return report }
-        if report.wasCreated == true { try await delete(report.id) }
-        throw FileFailure(
-            .notSupported, operation: "volume create", object: "'\(report.label)'", cause: "the node's version cannot restrict regions",
-            hint: "upgrade the cluster")
-    }
 }

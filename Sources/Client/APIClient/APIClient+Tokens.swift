@@ -38,12 +38,7 @@ extension APIClient {
         -> (id: UInt64, accessKeyID: String, secret: String)
     {
         let json = try await json(Self.tokenCall(about, scopes, expiresIn, s3: true))
-        guard let key = json["access_key_id"]?.text else {
-            // The first release ignores the field and creates a bearer token.
-            try await revokeToken(json.unsigned("id"))
-            throw FileFailure(.notSupported, operation: "token create", object: about, cause: "the node has no S3 API", hint: "upgrade it")
-        }
-        return (try json.unsigned("id"), key, try json.string("secret_access_key"))
+        return (try json.unsigned("id"), try json.string("access_key_id"), try json.string("secret_access_key"))
     }
 
     private static func tokenCall(_ about: String, _ scopes: [TokenScope], _ expiresIn: Duration?, s3: Bool) -> Call {

@@ -7,13 +7,13 @@ extension APIClient {
     /// With `mayBeStale`, a node that cannot reach the leader answers from its own replica.
     package func tags(of volume: FilesystemID, mayBeStale: Bool = false) async throws(FileFailure) -> [VersionTag] {
         let call = Call(.GET, "/v1/filesystems/\(volume)/tags?stale=\(mayBeStale)", object: volume.description)
-        return try await versionJSON(call).rows("tags") { row throws(FileFailure) in try VersionTag(json: row) }
+        return try await json(call).rows("tags") { row throws(FileFailure) in try VersionTag(json: row) }
     }
 
     package func tag(_ name: String, of volume: FilesystemID, mayBeStale: Bool = false) async throws(FileFailure) -> VersionTag {
         var call = try tagCall(.GET, name, volume)
         call.path += "?stale=\(mayBeStale)"
-        return try VersionTag(json: try await versionJSON(call))
+        return try VersionTag(json: try await json(call))
     }
 
     package func resolve(_ reference: VersionReference, in volume: FilesystemID) async throws(FileFailure) -> VersionID {
@@ -43,7 +43,7 @@ extension APIClient {
                 $0.field("if_version", expected?.rawValue)
             }
         }
-        return try TagPosition(json: try await versionJSON(call))
+        return try TagPosition(json: try await json(call))
     }
 
     /// Returns a tag to the version before its last move. It is not retried, because a second rollback undoes the first.
@@ -53,17 +53,17 @@ extension APIClient {
         let call = try tagCall(.POST, name, volume, suffix: "/rollback", client: client).with { writer in
             writer.object { $0.field("if_version", expected?.rawValue) }
         }
-        return try TagPosition(json: try await json(call, feature: "tag history"))
+        return try TagPosition(json: try await json(call))
     }
 
     package func deleteTag(_ name: String, of volume: FilesystemID, client: String = "") async throws(FileFailure) {
-        _ = try await versionJSON(try tagCall(.DELETE, name, volume, client: client))
+        _ = try await json(try tagCall(.DELETE, name, volume, client: client))
     }
 
     /// The moves of one tag, or of all, newest first.
     package func tagHistory(of volume: FilesystemID, tag: String?) async throws(FileFailure) -> [TagMove] {
         let call = Call(.GET, "/v1/filesystems/\(volume)/tag-history\(Self.query([("tag", tag)]))", object: volume.description)
-        return try await json(call, feature: "tag history").rows("moves") { row throws(FileFailure) in try TagMove(json: row) }
+        return try await json(call).rows("moves") { row throws(FileFailure) in try TagMove(json: row) }
     }
 
     /// With `awaiting`, the node answers once all of them show that version, or after that time. `local` asks only this node.
@@ -75,13 +75,13 @@ extension APIClient {
             ("wait_ms", awaiting.map { "\(max(0, $0.wait.inNanoseconds) / 1_000_000)" }), ("local", local ? "true" : nil),
         ])
         let call = Call(.GET, "/v1/filesystems/\(volume)/followers\(query)", object: volume.description)
-        return try FollowerList(json: try await json(call, feature: "list of followers"))
+        return try FollowerList(json: try await json(call))
     }
 
     /// The report's id is a secret of the follower. The node lists a hash of it.
     package func report(_ follower: FollowerReport, of volume: FilesystemID) async throws(FileFailure) {
         let call = Call(.POST, "/v1/filesystems/\(volume)/followers", object: volume.description).with { follower.write(to: &$0) }
-        _ = try await json(call, feature: "list of followers")
+        _ = try await json(call)
     }
 
     /// One blocking query, which is not retried. `wait` also determines how soon a node that hangs is noticed.
@@ -92,7 +92,7 @@ extension APIClient {
         let query = "wait_ms=\(wait.inNanoseconds / 1_000_000)" + (tag.map { "&tag=\($0)" } ?? "") + (cursor.map { "&after=\($0)" } ?? "")
         var call = Call(.GET, "/v1/filesystems/\(volume)/watch?\(query)", object: volume.description, isRepeatable: false)
         call.timeout = wait + .seconds(6)
-        return try WatchReport(json: try await versionJSON(call))
+        return try WatchReport(json: try await json(call))
     }
 
     /// A valid name needs no escaping.
@@ -102,19 +102,5 @@ extension APIClient {
         guard VersionTag.isValid(name: name) else { throw .invalidTag(name) }
         let query = Self.query([("client", client.isEmpty ? nil : client)])
         return Call(method, "/v1/filesystems/\(volume)/tags/\(name)\(suffix)\(query)", object: "tag '\(name)'")
-    }
-
-    private func versionJSON(_ call: Call) async throws(FileFailure) -> JSON { try await json(call, feature: "tags or watches") }
-
-    /// For a route that older nodes lack.
-    func json(_ call: Call, feature: String) async throws(FileFailure) -> JSON {
-        do throws(FileFailure) { return try await json(call) } catch { throw Self.explainingMissingRoute(error, call, feature: feature) }
-    }
-
-    static func explainingMissingRoute(_ failure: FileFailure, _ call: Call, feature: String) -> FileFailure {
-        guard failure.has(.missingRoute) else { return failure }
-        return FileFailure(
-            .notSupported, operation: failure.operation, object: call.object, cause: "the node's version has no \(feature)",
-            hint: "upgrade the cluster")
     }
 }

@@ -214,6 +214,7 @@ package struct APIClient: Sendable {
         request.tlsConfiguration = try trust.configuration(for: address)
         request.method = call.method
         request.headers.add(name: "authorization", value: "Bearer \(token)")
+        request.headers.add(name: APIHeader.featureLevel, value: String(Release.featureLevel))
         if call.method != .GET { request.headers.add(name: APIHeader.cancelOnClose, value: "true") }
         let timeout = bound(of: call)
         if timeout != APILimits.timeout {

@@ -8,15 +8,15 @@ internal import Primitives
 
 extension FileFailure {
     /// Clears `wasNotSent`, which must not leave its request: this failure may go on to fail another request that was sent.
-    var withoutMark: FileFailure { FileFailure(code, operation: operation, object: object, cause: cause, hint: hint) }
+    var withoutMark: FileFailure { FileFailure(code, operation: operation, object: object, cause: cause, hint: hint, reason: reason) }
 
     /// What the HTTP client threw, in the words of this project.
     init(_ error: any Error, call: APIClient.Call, address: String) {
-        func make(_ code: Code, _ cause: String, hint: String = "") -> FileFailure {
-            FileFailure(code, operation: call.method.rawValue, object: call.object, cause: cause, hint: hint)
+        func make(_ code: Code, _ cause: String, hint: String = "", reason: Reason? = nil) -> FileFailure {
+            FileFailure(code, operation: call.method.rawValue, object: call.object, cause: cause, hint: hint, reason: reason)
         }
-        func notSent(_ cause: String, hint: String) -> FileFailure {
-            var failure = make(.unavailable, cause, hint: hint)
+        func notSent(_ cause: String, hint: String, reason: Reason? = nil) -> FileFailure {
+            var failure = make(.unavailable, cause, hint: hint, reason: reason)
             failure.wasNotSent = true
             return failure
         }
@@ -46,9 +46,11 @@ extension FileFailure {
                 .unavailable, "\(address) closed the connection before the response arrived",
                 hint: unanswered)
         case is NIOConnectionError:
-            self = notSent("nothing listens at \(address)", hint: "is the cluster up? see `atoll status` and `atoll up`")
+            self = notSent(
+                "nothing listens at \(address)", hint: "is the cluster up? see `atoll status` and `atoll up`", reason: .needsLocalCluster)
         case let error as IOError where error.errnoCode == 111:
-            self = notSent("nothing listens at \(address)", hint: "is the cluster up? see `atoll status` and `atoll up`")
+            self = notSent(
+                "nothing listens at \(address)", hint: "is the cluster up? see `atoll status` and `atoll up`", reason: .needsLocalCluster)
         case NIOSSLError.handshakeFailed:
             self = notSent(
                 "\(address) did not complete the TLS handshake",

@@ -18,7 +18,7 @@ final class OperationConnection: ChannelInboundHandler, @unchecked Sendable {
     /// Without operations. The node waits longer, so that it does not close while something is on its way.
     private static let idleLimit = TimeAmount.seconds(60)
 
-    /// The node that accepted the connection. Older nodes do not report it.
+    /// The node that accepted the connection.
     let node: NodeID?
     private let loop: any EventLoop
     private let over = Atomic(false)

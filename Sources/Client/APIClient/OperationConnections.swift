@@ -152,11 +152,8 @@ final class OperationConnections: Sendable {
             dials += 1
             if let accepted = connection.node { NodeRoutes.noteAnswer(of: accepted, at: address) }
             guard let node, connection.node != node else { return connection }
-            let isBalanced = NodeRoutes.isBalanced(address)
-            if connection.node == nil ? !isBalanced : dials >= (isBalanced ? Self.dialLimit : Self.directDials) { return connection }
+            if dials >= (NodeRoutes.isBalanced(address) ? Self.dialLimit : Self.directDials) { return connection }
             connection.breakOff()
-            // An older node would report another node's session as ended. It does forward HTTP requests.
-            if connection.node == nil { break }
         }
         return nil
     }
@@ -167,7 +164,7 @@ final class OperationConnections: Sendable {
         let tls = try trust.configuration(for: address).map { try NIOSSLContext(configuration: $0) }
         var request = HTTPRequestHead(
             version: .http1_1, method: .GET, uri: OperationStream.path,
-            headers: ["host": authority, "authorization": "Bearer \(token.value)"])
+            headers: ["host": authority, "authorization": "Bearer \(token.value)", APIHeader.featureLevel: String(Release.featureLevel)])
         if let node { request.headers.add(name: APIHeader.node, value: String(node.rawValue)) }
         let upgrade = NIOTypedHTTPClientUpgradeConfiguration(upgradeRequestHead: request, upgraders: [Upgrader()]) { channel in
             channel.close(promise: nil)

@@ -17,7 +17,7 @@ final class PathSession: Sendable {
     let info: FileSystemInfo
     private let endpoint: SessionEndpoint
     /// Nil if all reads go through the session.
-    private let holders: HolderReads?
+    private let holders: DirectReadClient?
     private let timeout: Duration
 
     private let gate = CallGate()
@@ -62,7 +62,7 @@ final class PathSession: Sendable {
             settings.onStaleData("\(cause), so \(status.version) may not be the newest version; see `atoll status`")
         }
         // Unlike `client`, this one lives as long as the session.
-        let holders: HolderReads? = isVolume ? nodes.node(client.address).client.holderReads() : nil
+        let holders: DirectReadClient? = isVolume ? nodes.node(client.address).client.directReadClient() : nil
         return PathSession(FileSystemInfo(report), endpoint, holders: holders, timeout: settings.timeout)
     }
 
@@ -72,7 +72,7 @@ final class PathSession: Sendable {
             ?? JournalSpool(in: "/var/tmp", limit: limit)
     }
 
-    init(_ info: FileSystemInfo, _ endpoint: SessionEndpoint, holders: HolderReads? = nil, timeout: Duration) {
+    init(_ info: FileSystemInfo, _ endpoint: SessionEndpoint, holders: DirectReadClient? = nil, timeout: Duration) {
         self.info = info
         self.endpoint = endpoint
         self.holders = holders
@@ -171,23 +171,13 @@ final class PathSession: Sendable {
     func makeDirectory(_ path: FilePath) async throws { try await endpoint.perform(.makeDirectory(path: path, mode: 0o755, parents: true)) }
 
     func remove(_ path: FilePath, recursive: Bool) async throws {
-        let object = try await identity(path)
         _ = try await repeatingRemoval { () async throws(FileFailure) -> FileReply in
-            try await endpoint.perform(.remove(path: path, recursive: recursive), payload: nil, object: object)
+            try await endpoint.perform(.remove(path: path, recursive: recursive), payload: nil)
         }
     }
 
     func rename(_ source: FilePath, to destination: FilePath, overwrite: Bool) async throws {
-        try await rename(source, try await identity(source), to: destination, overwrite: overwrite)
-    }
-
-    private func rename(_ source: FilePath, _ object: InodeID?, to destination: FilePath, overwrite: Bool) async throws {
-        _ = try await endpoint.perform(.rename(from: source, to: destination, noReplace: !overwrite), payload: nil, object: object)
-    }
-
-    /// The inode by which a network file system's session recognises its own change after a lost reply.
-    private func identity(_ path: FilePath) async throws -> InodeID? {
-        endpoint.isVolume ? nil : try await endpoint.stat(path, followLinks: false).inode
+        _ = try await endpoint.perform(.rename(from: source, to: destination, noReplace: !overwrite), payload: nil)
     }
 
     // MARK: Content
@@ -220,7 +210,7 @@ final class PathSession: Sendable {
         let verifier = UInt64.random(in: 1 ... .max)
         let temporary = path.parent.appending(Array(".atoll-\(String(verifier, radix: 16)).tmp".utf8))
         let file = NewObject(.file, mode: permissions, owner: geteuid(), group: getegid(), verifier: verifier)
-        let (handle, inode) = try await create(temporary, file)
+        let handle = try await create(temporary, file)
         var isOpen = true
         do {
             var offset: UInt64 = 0
@@ -234,7 +224,7 @@ final class PathSession: Sendable {
             isOpen = false
             try await endpoint.perform(.close(handle: handle, abandon: false))
             try call.checkCancellation()
-            try await rename(temporary, inode, to: path, overwrite: overwrite)
+            try await rename(temporary, to: path, overwrite: overwrite)
         } catch {
             leftovers.withLock { $0.append(temporary) }
             if isOpen { _ = try? await endpoint.perform(.close(handle: handle, abandon: true)) }
@@ -243,7 +233,7 @@ final class PathSession: Sendable {
         }
     }
 
-    private func create(_ path: FilePath, _ file: NewObject, makesParents: Bool = true) async throws -> (HandleID, InodeID) {
+    private func create(_ path: FilePath, _ file: NewObject, makesParents: Bool = true) async throws -> HandleID {
         let value: FileValue
         do throws(FileFailure) { value = try await endpoint.perform(.make(path: path, file)).value } catch {
             if error.code == .timedOut { leftovers.withLock { $0.append(path) } }
@@ -251,8 +241,8 @@ final class PathSession: Sendable {
             try await makeDirectory(path.parent)
             return try await create(path, file, makesParents: false)
         }
-        guard case .opened(let handle, let attributes) = value else { throw FileFailure.unexpectedReply(to: .make(path: path, file)) }
-        return (handle, attributes.inode)
+        guard case .opened(let handle, _) = value else { throw FileFailure.unexpectedReply(to: .make(path: path, file)) }
+        return handle
     }
 
     /// Throws if a temporary file may still exist, and keeps it and the rest for the next attempt.

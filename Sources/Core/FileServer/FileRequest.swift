@@ -63,31 +63,31 @@ package enum FileRequest: Hashable, Sendable {
     /// Before everything else in a compound: it is done for a registered client of the NFS server there, whose own delegations for
     /// writing are not in its way.
     case asClient(UInt64)
-    /// Last in a compound, and without a result: the compound fails unless this owner holds a lock on the file. Requires feature level 7.
+    /// Last in a compound, and without a result: the compound fails unless this owner holds a lock on the file.
     case ifLocked(InodeID, owner: UInt64)
     /// Last in a compound, or before `ifLocked`, and without a result: the log keeps a receipt for the compound's change. Requires feature
     /// level 12.
     case marked(SequenceMark)
-    /// Directly after a change, and without a result: the change fails unless the conditions hold. Requires feature level 13.
+    /// Directly after a change, and without a result: the change fails unless the conditions hold.
     case ifNamed([NameCondition])
-    /// Answered with the result of that session's marked change. Requires feature level 12.
+    /// Answered with the result of that session's marked change.
     case receipt(NodeID, SessionID, SequenceMark)
     /// Ends the locks and stages of a session.
     case endSession
-    /// Takes over a lock that one of `former` holds. Requires feature level 11.
+    /// Takes over a lock that one of `former` holds.
     case reclaimLock(InodeID, range: LockRange, exclusive: Bool, owner: UInt64, former: [LockOwner])
     /// Changes in order, up to the first that fails; their content comes beside the compound. Answered with a `BatchResult` as bytes.
     case batch(BatchPortion)
     /// Answered with an optional `FileSlice` for each path, as bytes. The files' content comes beside the reply.
     case readFiles([FilePath])
-    /// Answered with a `SnapshotListing`, as bytes. This and the next two require feature level 18.
+    /// Answered with a `SnapshotListing`, as bytes.
     case snapshots
     case changeSnapshots(SnapshotChange)
     /// Last in a compound, and without a result: the compound reads this snapshot instead of the live tree.
     case inSnapshot(VersionID)
-    /// Answered with a `RestoreOutcome` as bytes. Requires feature level 21.
+    /// Answered with a `RestoreOutcome` as bytes.
     case restorePath(PathRestore)
-    /// Answered with a `WriteState` as bytes. This and the next require feature level 23.
+    /// Answered with a `WriteState` as bytes.
     case writeState
     case setWriteState(WriteState)
 }

@@ -15,8 +15,8 @@ package struct LockFence: Hashable, Sendable, XDRCodable {
 
     package var failure: FileFailure {
         FileFailure(
-            .ioError, operation: "use", object: "\(inode)", cause: FileFailure.Wording.lockLost,
-            hint: "unlock or close the file; another client may have changed it")
+            .ioError, operation: "use", object: "\(inode)", cause: FileFailure.ReleasedText.lockLost,
+            hint: "unlock or close the file; another client may have changed it", reason: .lockLost)
     }
 
     package func encode(to writer: inout XDRWriter) {

@@ -10,12 +10,12 @@ extension Retention {
 }
 
 extension RetentionChange {
-    /// Requires `isInRange`. Older nodes cannot decode a recorded hard limit, so `recordsHardLimit` requires feature level 21.
-    package func applied(to settings: NamespaceSettings, recordsHardLimit: Bool) -> NamespaceSettings {
+    /// Requires `isInRange`.
+    package func applied(to settings: NamespaceSettings) -> NamespaceSettings {
         var changed = settings
         if let versions {
             changed.versionsKept = versions == 0 ? Retention.standard.versions : versions
-            changed.allowsUndoVersions = versions > 0 && recordsHardLimit ? false : nil
+            changed.allowsUndoVersions = versions > 0 ? false : nil
         }
         if let ageSeconds { changed.versionAgeKept = ageSeconds == 0 ? nil : ageSeconds * 1_000_000_000 }
         return changed

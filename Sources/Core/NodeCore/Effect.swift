@@ -28,10 +28,10 @@ package enum Effect: Sendable {
     indirect case saveSnapshot(GroupID, SnapshotMetadata, GroupMachine)
     /// Streams the newest saved snapshot to a peer, piece by piece.
     indirect case sendSnapshot(GroupID, to: NodeID, SnapshotMetadata)
-    /// Stores a seed until the group has a snapshot with a tree, or is removed; answers `seedSaved`.
-    indirect case saveSeed(GroupID, GroupMachine, WaitToken)
-    /// Streams a seed to a peer, unless one is on its way there already. Nothing answers: the peer asks again.
-    indirect case sendSeed(GroupID, to: NodeID, GroupMachine)
+    /// Stores an image until the group has a snapshot with a tree, or is removed; answers `imageSaved`.
+    indirect case saveImage(GroupID, GroupMachine, WaitToken)
+    /// Streams an image to a peer, unless one is on its way there already. Nothing answers: the peer asks again.
+    indirect case sendImage(GroupID, to: NodeID, GroupMachine)
     /// The log and the snapshots of a group that is gone.
     /// `leaving` is the group's hard state afterwards, written atomically with the removal.
     case removeGroup(GroupID, leaving: HardState?)

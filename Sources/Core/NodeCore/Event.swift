@@ -60,9 +60,9 @@ package enum Event: Sendable {
     case snapshotSent(GroupID, to: NodeID, ok: Bool)
     /// The state of groups that `Restored.loading` has announced.
     indirect case loaded(NodeState.Restored)
-    /// A peer has sent a seed. It is in memory only.
-    indirect case seedReceived(GroupID, GroupMachine)
-    indirect case seedSaved(GroupID, WaitToken, failure: String?)
+    /// A peer has sent an image. It is in memory only.
+    indirect case imageReceived(GroupID, GroupMachine)
+    indirect case imageSaved(GroupID, WaitToken, failure: String?)
     case stageWritten(WaitToken, ok: Bool, reason: String)
     indirect case stageStored(WaitToken, StoredContent)
     indirect case stageFailed(WaitToken, FileFailure)

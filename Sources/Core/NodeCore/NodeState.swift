@@ -26,13 +26,13 @@ package struct NodeState {
     /// The state that was on disk when the node started.
     package struct Restored: Sendable {
         package var groups: [(GroupID, RaftRestored, GroupMachine?)]
-        package var seeds: [(GroupID, GroupMachine)] = []
+        package var images: [(GroupID, GroupMachine)] = []
         /// The groups that follow later, each in an `Event.loaded`.
         package var loading: [GroupID] = []
         package var fenced: [NodeID] = []
         package init(groups: [(GroupID, RaftRestored, GroupMachine?)] = []) { self.groups = groups }
 
-        package func seeds(of group: GroupID) -> [GroupMachine] { seeds.filter { $0.0 == group }.map { $0.1 } }
+        package func images(of group: GroupID) -> [GroupMachine] { images.filter { $0.0 == group }.map { $0.1 } }
     }
 
     package init(
@@ -118,8 +118,8 @@ package struct NodeState {
         case .timer(let key, let generation): timer(key, generation)
         case .logDurable, .logFailed, .snapshotSaved, .snapshotReceived, .snapshotSent: groupCompletion(event)
         case .loaded(let restored): startLoadedGroups(restored)
-        case .seedReceived(let group, let seed): SeedExchange.receive(seed, for: group, &node)
-        case .seedSaved(let group, let token, let failure): SeedExchange.saved(token, of: group, failure: failure, &node)
+        case .imageReceived(let group, let image): CloneImageExchange.receive(image, for: group, &node)
+        case .imageSaved(let group, let token, let failure): CloneImageExchange.saved(token, of: group, failure: failure, &node)
         case .memory(let spare): node.memory.measured(spareBytes: spare)
         case .coldLeaves(let areCold): node.memory.noteLeaves(areCold: areCold)
         case .stageWritten(let token, let ok, let reason):

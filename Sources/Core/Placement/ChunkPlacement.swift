@@ -139,7 +139,7 @@ package struct ChunkPlacement: Sendable {
     /// The nodes of the on-demand regions.
     private let caches: [Share]
     package let scope: RegionScope
-    /// Whether this is a volume at `FeatureLevel.spreadContent`.
+    /// Whether this is a volume whose content is on all nodes of a region.
     package let isSpread: Bool
 
     package init(plan: ReplicaPlan, policy: ReplicationPolicy, table: RegionTable) {

@@ -47,10 +47,10 @@ protocol MountPolicy: Sendable {
 
 extension SessionCalls {
     /// Removes the name `place`, or renames `source` over it. `wrap` may amend the operation.
-    func unlink(_ place: Place, replacingBy source: Place?, object: InodeID?, wrap: (FileOperation) -> FileOperation = { $0 })
+    func unlink(_ place: Place, replacingBy source: Place?, wrap: (FileOperation) -> FileOperation = { $0 })
         async throws(FileFailure)
     {
-        try await perform(on: [place.parent] + (source.map { [$0.parent] } ?? []), object: object) { nodes in
+        try await perform(on: [place.parent] + (source.map { [$0.parent] } ?? [])) { nodes in
             let target = nodes[0].path.appending(place.name)
             guard let source else { return wrap(.remove(path: target, recursive: false)) }
             return wrap(.rename(from: nodes[1].path.appending(source.name), to: target, noReplace: false))

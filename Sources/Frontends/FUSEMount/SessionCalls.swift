@@ -33,9 +33,9 @@ final class SessionCalls: Sendable {
 
     /// For an operation that is the same in every snapshot, or on a network file system.
     @discardableResult
-    func ask(_ operation: FileOperation, of object: InodeID? = nil) async throws(FileFailure) -> FileValue {
+    func ask(_ operation: FileOperation) async throws(FileFailure) -> FileValue {
         defer { note(operation) }
-        return try await send(operation, payload: nil, object: object).outcome.value
+        return try await send(operation, payload: nil).outcome.value
     }
 
     /// The node once it belongs to the present snapshot or is retired.
@@ -46,10 +46,10 @@ final class SessionCalls: Sendable {
         return node
     }
 
-    /// `build` may run more than once. `object` is the inode that the operation removes or renames.
+    /// `build` may run more than once.
     @discardableResult
     func perform(
-        on numbers: [UInt64], payload: ByteBuffer? = nil, object: InodeID? = nil, _ build: ([Node]) throws(FileFailure) -> FileOperation
+        on numbers: [UInt64], payload: ByteBuffer? = nil, _ build: ([Node]) throws(FileFailure) -> FileOperation
     ) async throws(FileFailure) -> Reply {
         for attempt in 1... {
             var nodes: [Node] = []
@@ -62,14 +62,14 @@ final class SessionCalls: Sendable {
             defer { note(operation) }
             do throws(FileFailure) {
                 guard let volume else {
-                    let reply = try await send(operation, payload: payload, object: object)
+                    let reply = try await send(operation, payload: payload)
                     return Reply(value: reply.outcome.value, data: reply.data, snapshot: nil)
                 }
                 let snapshot = nodes[0].snapshot
                 guard nodes.allSatisfy({ $0.snapshot == snapshot }) else { throw .moved(operation) }
                 let reply =
                     if isRetired { try await volume.perform(operation, inEarlier: snapshot) } else {
-                        try await volume.perform(operation, payload: payload, object: object, in: snapshot)
+                        try await volume.perform(operation, payload: payload, in: snapshot)
                     }
                 return Reply(value: reply.outcome.value, data: reply.data, snapshot: snapshot)
             } catch {
@@ -125,13 +125,13 @@ final class SessionCalls: Sendable {
     }
 
     /// On a network file system, the table follows each change, to distinguish it from those of other hosts.
-    private func send(_ operation: FileOperation, payload: ByteBuffer?, object: InodeID?) async throws(FileFailure) -> FileReply {
+    private func send(_ operation: FileOperation, payload: ByteBuffer?) async throws(FileFailure) -> FileReply {
         let paths = volume != nil || operation.changesNothing ? [] : operation.paths
-        guard !paths.isEmpty else { return try await session.perform(operation, payload: payload, object: object) }
+        guard !paths.isEmpty else { return try await session.perform(operation, payload: payload) }
         let changing = inodes.with { $0.beginChange(of: paths) }
         var reported: [DirectoryChange]?
         defer { inodes.with { [reported] in $0.endChange(of: paths, in: changing, reported: reported) } }
-        let reply = try await session.perform(operation, payload: payload, object: object)
+        let reply = try await session.perform(operation, payload: payload)
         reported = reply.outcome.directories
         return reply
     }

@@ -43,7 +43,7 @@ struct APIRequest: Sendable {
         guard let id = FilesystemID(text) else {
             throw FileFailure(
                 .invalid, operation: "look up", object: CatalogName.shown(text), cause: "it is no id of a file system",
-                hint: "ids begin with sv- or vo-; look up a name with GET /v1/filesystems?kind=…&name=…")
+                hint: "ids begin with sv- or vo-; look up a name with GET /v1/filesystems?kind=…&name=…", reason: .invalidID)
         }
         return id
     }
@@ -118,7 +118,8 @@ struct APIRequest: Sendable {
             return try JSONParser.parse(Array(bytes.readableBytesView), valueLimit: 100_000)
         } catch {
             throw FileFailure(
-                .invalid, operation: "decode", object: "body", cause: "invalid JSON: \(error)", hint: FileFailure.Wording.seeSchema)
+                .invalid, operation: "decode", object: "body", cause: "invalid JSON: \(error)", hint: FileFailure.ReleasedText.seeSchema,
+                reason: .malformedRequest)
         }
     }
 

@@ -9,6 +9,9 @@ internal import Primitives
 
 /// Matches, bounds and authenticates a request, calls its handler, and turns every error into JSON.
 struct APIResponder: Sendable {
+    /// The routes that act on replicas or chunks without a session or a change of the catalog, which the node's core would refuse.
+    private static let needFilesystems: Set<String> = ["startCollection", "checkReplicas", "recoverGroups"]
+
     private let service: any NodeService
     private let table: RouteTable
     private let authenticator: Authenticator
@@ -32,8 +35,10 @@ struct APIResponder: Sendable {
         load = RequestLoad(limit: configuration.requestLimit)
         watches = RequestLoad(limit: configuration.requestLimit)
         forwarder = RequestForwarder(service: service, configuration: configuration)
+        let clientLevels = ClientLevels()
         operations = OperationsGate(
-            service: service, forwarder: forwarder, authenticator: authenticator, load: load, idleSeconds: configuration.idleSeconds,
+            service: service, forwarder: forwarder, authenticator: authenticator, load: load, clientLevels: clientLevels,
+            idleSeconds: configuration.idleSeconds,
             reads: service.chunks.map {
                 DirectReadServer(ReadPermits(service: service, chunks: $0, adminTokens: configuration.adminTokens))
             })
@@ -49,7 +54,8 @@ struct APIResponder: Sendable {
         routes += CertificateRoutes(service: service).all
         routes += FaultRoutes(service: service, injector: configuration.faults).all
         routes.append(ProbeRoute(service: service, connections: forwarder.client).route)
-        table = RouteTable(APIRoutes(service: service, configuration: configuration, forwarder: forwarder).all(with: routes))
+        let api = APIRoutes(clientLevels: clientLevels, service: service, configuration: configuration, forwarder: forwarder)
+        table = RouteTable(api.all(with: routes))
         metrics.register(table)
     }
 
@@ -110,12 +116,13 @@ struct APIResponder: Sendable {
         case .none:
             if let page = try await dashboard.response(to: request, path: path, query: query) { return page }
             throw FileFailure(
-                .notFound, operation: request.method.rawValue, object: String(path.prefix(200)), cause: FileFailure.Wording.missingRoute,
-                hint: FileFailure.Wording.seeSchema)
+                .notFound, operation: request.method.rawValue, object: String(path.prefix(200)), cause: "there is no such route",
+                hint: FileFailure.ReleasedText.seeSchema, reason: .malformedRequest)
         case .otherMethods(let methods):
             let failure = FileFailure(
                 .notSupported, operation: request.method.rawValue, object: String(path.prefix(200)),
-                cause: "this route accepts \(methods.joined(separator: ", "))", hint: FileFailure.Wording.seeSchema)
+                cause: "this route accepts \(methods.joined(separator: ", "))", hint: FileFailure.ReleasedText.seeSchema,
+                reason: .malformedRequest)
             var response = Response.failure(failure, status: 405)
             response.headers[.allow] = methods.joined(separator: ", ")
             return response
@@ -131,6 +138,8 @@ struct APIResponder: Sendable {
             if route.access == .admin, !principal.isAdmin {
                 throw Principal.denied(request.method.rawValue, String(path.prefix(200)), hint: "use an admin token")
             }
+            try ClientLevels.requireSupported(request.headers)
+            if Self.needFilesystems.contains(route.name), let refusal = await service.refusalBelowFloor(route.name) { throw refusal }
             let time = try RequestTime(of: request, arrivedAt: started)
             if let refusal = time.refusal(of: request.method.rawValue) { return refusal }
             if request.method != .get, request.method != .head { try time.pauses.admit(request.method.rawValue) }
@@ -160,9 +169,9 @@ struct APIResponder: Sendable {
 
     private static func unauthorized(_ request: Request) -> Response {
         let failure = FileFailure(
-            .permissionDenied, operation: request.method.rawValue, object: FileFailure.Wording.api,
+            .permissionDenied, operation: request.method.rawValue, object: FileFailure.ReleasedText.api,
             cause: request.headers[.authorization] == nil ? "no token was sent" : "the token is not valid here",
-            hint: "send the header \"Authorization: Bearer TOKEN\" with a token of this cluster")
+            hint: "send the header \"Authorization: Bearer TOKEN\" with a token of this cluster", reason: .tokenRejected)
         var response = Response.failure(failure, status: 401)
         response.headers[.wwwAuthenticate] = "Bearer"
         return response

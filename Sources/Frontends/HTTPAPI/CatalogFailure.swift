@@ -22,9 +22,9 @@ extension FileFailure {
             }
         // The catalog's text is replicated state and cannot change. Its delete command names no environment, so it could delete
         // another file system of the same name.
-        let original = FileFailure(code, operation: error.operation, object: error.object, cause: error.cause, hint: error.hint)
+        let original = FileFailure(released: code, operation: error.operation, object: error.object, cause: error.cause, hint: error.hint)
         let hint = original.has(.nameTaken) ? "choose another name" : error.hint
-        self.init(code, operation: error.operation, object: error.object, cause: error.cause, hint: hint)
+        self.init(code, operation: error.operation, object: error.object, cause: error.cause, hint: hint, reason: original.reason)
     }
 }
 
@@ -75,7 +75,8 @@ extension APIRoutes {
         guard catalog.environments[environment] == nil else { return }
         throw FileFailure(
             .notFound, operation: "list", object: "environment \(environment)", cause: "there is no such environment",
-            hint: "available environments: \(catalog.environments.keys.prefix(8).map(\.description).joined(separator: ", "))")
+            hint: "available environments: \(catalog.environments.keys.prefix(8).map(\.description).joined(separator: ", "))",
+            reason: .missingEnvironment)
     }
 
     static func require(_ environment: EnvironmentName, write: Bool, _ request: APIRequest) throws(FileFailure) {

@@ -12,9 +12,11 @@ extension JSON {
         // The limit bounds both the message and the cost of the comparison.
         let name = String(decoding: unknown.name.utf8.prefix(100), as: UTF8.self)
         let nearest = known.min { Self.editDistance(name, $0) < Self.editDistance(name, $1) }
-        var hint = FileFailure.Wording.seeSchema
+        var hint = FileFailure.ReleasedText.seeSchema
         if let nearest { hint = "did you mean \"\(nearest)\"? The known fields are \(known.joined(separator: ", "))" }
-        throw FileFailure(.invalid, operation: "decode", object: object, cause: "unknown field \"\(name)\"", hint: hint)
+        throw FileFailure(
+            .invalid, operation: "decode", object: object, cause: "unknown field \"\(name)\"", hint: hint,
+            reason: nearest == nil ? .malformedRequest : nil)
     }
 
     /// The number of bytes to insert or delete to turn one name into the other, ignoring case. Without substitutions, a name that

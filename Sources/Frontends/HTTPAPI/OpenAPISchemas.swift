@@ -15,7 +15,8 @@ enum OpenAPISchemas {
         {
         "Any": {},
         "Error": {"type": "object", "required": ["error"], "properties": {"error": {"type": "object",
-            "required": ["code", "operation", "object", "cause", "hint"], "properties": {
+            "required": ["code", "reason", "operation", "object", "cause", "hint"], "properties": {
+            "reason": {"type": ["string", "null"], "description": "a more specific code, such as session_ended or token_rejected"},
             "code": {"type": "string", "description": "such as not_found, already_exists, invalid, unavailable, timed_out, conflict, stale"},
             "operation": {"type": "string"}, "object": {"type": "string"}, "cause": {"type": "string"}, "hint": {"type": "string"}}}}},
         "Name": {"type": "object", "required": ["name"], "properties": {"name": {"type": "string"}}},
@@ -36,6 +37,7 @@ enum OpenAPISchemas {
             "version": {"type": "string"}, "state": {"enum": ["starting", "ready", "halted", "draining"]}, "pid": {"type": "integer"},
             "uptime_s": {"type": "number"}, "data_dir": {"type": "string"}, "endpoints": {"$ref": "#/components/schemas/Endpoints"},
             "feature_level": {"type": "integer"}, "supported_feature_level": {"type": "integer"}, "cluster_id": {"type": "string"},
+            "pending_upgrade": {"type": "string", "description": "why the cluster runs no file system yet, during an upgrade from an old release"},
             "loading": {"type": "boolean"},
             "certificate_expiry_s": {"type": "object", "properties": {"node": {"type": "integer"}, "ca": {"type": ["integer", "null"]},
                 "https": {"type": "integer"}}},
@@ -126,7 +128,7 @@ enum OpenAPISchemas {
             "kept_age_s": {"type": ["integer", "null"], "maximum": 3153600000, "description": "0 or null for no age limit"}}},
         "RetentionInEffect": {"type": "object", "properties": {"kept_versions": {"type": "integer"}, "kept_age_s": {"type": ["integer", "null"]},
             "hard_limit": {"type": "boolean", "description": "kept_versions was set explicitly, and limits the undo history too"},
-            "undo_window_s": {"type": ["integer", "null"], "description": "how long a deletion can be undone; null below feature level 21"}}},
+            "undo_window_s": {"type": "integer", "description": "how long a deletion can be undone"}}},
         "VolumeUsage": {"type": "object", "properties": {"live_bytes": {"type": "integer", "description": "file content of the newest version"},
             "history_bytes": {"type": "integer", "description": "chunks that only older versions reference"},
             "set_aside": {"type": "integer", "description": "unresolved conflicts whose changes were set aside"},
@@ -217,8 +219,6 @@ enum OpenAPISchemas {
             "keep_numbers": {"type": "boolean", "description": "volumes: files created in the session keep their inode numbers after a commit"},
             "claim": {"type": "integer", "description": "volumes: the claim under which an exclusive writer's session writes"},
             "keep_snapshot": {"type": "boolean", "description": "volumes: commits do not change the session's view; only a reload does"},
-            "snapshot_version": {"type": "integer", "description": "volumes, with start_at: rebuild the view of an earlier session, as its status reported it"},
-            "own_versions": {"type": "array", "items": {"type": "integer"}, "description": "with snapshot_version: that session's own later commits"},
             "ask_once": {"type": "boolean", "description": "network file systems: the client looks names up and reads ahead itself"},
             "wait_for_closes": {"type": "boolean", "description": "network file systems: closing a file that was read waits for the server, as an NFS client does"},
             "tell_waits": {"type": "boolean", "description": "each outcome includes a latency breakdown in waits"},

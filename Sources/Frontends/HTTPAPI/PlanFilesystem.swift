@@ -21,7 +21,7 @@ package enum PlanFilesystem {
             throw FileFailure(
                 .notFound, operation: "\(kind.word) create", object: "'\(CatalogName.shown(name))'",
                 cause: "unknown region '\(CatalogName.shown(home.name))'",
-                hint: "the cluster has \(table.regions.prefix(16).map(\.name).joined(separator: ", "))")
+                hint: "the cluster has \(table.regions.prefix(16).map(\.name).joined(separator: ", "))", reason: .unknownRegion)
         }
         do throws(PlanError) {
             let live = try ReplicaPlanner(group: group, purpose: GroupPurpose(kind), policy: policy, table: table).plan(home: home)

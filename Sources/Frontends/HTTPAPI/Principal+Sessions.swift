@@ -21,7 +21,7 @@ extension Principal {
     func requireOwnership(of session: SessionID) throws(FileFailure) {
         if isAdmin { return }
         let owner = try sessionOwner()
-        guard session.owner == owner else { throw Self.denied("use", "session \(session.rawValue)") }
+        guard session.owner == owner else { throw Self.denied("use", "session \(session.rawValue)", reason: .otherToken) }
     }
 
     /// Checks that this principal may end the locks of `predecessor`. Nil means that the locks are left to expire.
@@ -36,7 +36,7 @@ extension Principal {
         guard session.owner == owner else {
             throw FileFailure(
                 .permissionDenied, operation: "succeed", object: "session \(session.rawValue)", cause: "this token did not open it",
-                hint: "use the token that opened it, or omit succeeds_node and succeeds_session")
+                hint: "use the token that opened it, or omit succeeds_node and succeeds_session", reason: .otherToken)
         }
         return predecessor
     }

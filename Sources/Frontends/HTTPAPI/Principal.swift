@@ -47,8 +47,11 @@ enum Principal: Sendable {
         }
     }
 
-    static func denied(_ operation: String, _ object: String, hint: String = "use a token whose scope covers it") -> FileFailure {
-        FileFailure(.permissionDenied, operation: operation, object: object, cause: "the token does not allow it", hint: hint)
+    static func denied(
+        _ operation: String, _ object: String, hint: String = "use a token whose scope covers it", reason: FileFailure.Reason? = nil
+    ) -> FileFailure {
+        FileFailure(
+            .permissionDenied, operation: operation, object: object, cause: "the token does not allow it", hint: hint, reason: reason)
     }
 }
 

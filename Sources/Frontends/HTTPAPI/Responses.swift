@@ -5,6 +5,7 @@ internal import HummingbirdCore
 internal import NIOCore
 
 extension HTTPField.Name {
+    static let atollFeatureLevel = Self(APIHeader.featureLevel)!
     static let atollTimeout = Self(APIHeader.timeout)!
     static let atollUploadTimeout = Self(APIHeader.uploadTimeout)!
     static let atollExpiry = Self(APIHeader.expiry)!

@@ -157,9 +157,6 @@ static const atoll_builtin assets[] = {
     {"scenarios", "nfs-clients", (const unsigned char[]){
 #embed "../../../simulations/scenarios/nfs-clients.yaml"
     , 0}},
-    {"scenarios", "older-programs", (const unsigned char[]){
-#embed "../../../simulations/scenarios/older-programs.yaml"
-    , 0}},
     {"scenarios", "poisoned-upgrade", (const unsigned char[]){
 #embed "../../../simulations/scenarios/poisoned-upgrade.yaml"
     , 0}},

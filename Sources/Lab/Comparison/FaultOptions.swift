@@ -1,4 +1,5 @@
 package import Primitives
+internal import SettingsFiles
 internal import Simulation
 package import Workloads
 

@@ -28,8 +28,8 @@ package struct EffectHash {
                 for word in [hash(of: key), generation, UInt64(bitPattern: time.nanoseconds)] { fold(word) }
             case .cancelTimer(let key): fold(hash(of: key))
             case .saveSnapshot(let group, let metadata, let machine): reflect((group, metadata, machine.digest))
-            case .saveSeed(let group, let seed, let token): reflect((group, seed.digest, token))
-            case .sendSeed(let group, let peer, let seed): reflect((group, peer, seed.digest))
+            case .saveImage(let group, let image, let token): reflect((group, image.digest, token))
+            case .sendImage(let group, let peer, let image): reflect((group, peer, image.digest))
             // A job is a closure. Its result shows in later effects.
             case .compute: fold(0)
             default: reflect(effect)

@@ -210,7 +210,7 @@ struct ClusterRun {
 
     /// Every leader must know which content is unreachable.
     private mutating func surveyContent() {
-        guard !wasStopped, sim.world.bestInformedHost?.state.catalog.featureLevel ?? .baseline >= .contentSurveys else { return }
+        guard !wasStopped else { return }
         sim.world.scrub()
         var scrubbed = Set(sim.world.hosts.filter(\.isUp).map(\.index))
         for place in scenario.filesystems.indices where isPresent(place) {

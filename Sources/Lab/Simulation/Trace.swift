@@ -81,8 +81,8 @@ extension Event {
         case .checkReplicas: 46
         case .rebuildReplica: 47
         case .loaded: 48
-        case .seedReceived: 49
-        case .seedSaved: 50
+        case .imageReceived: 49
+        case .imageSaved: 50
         case .memory: 51
         case .coldLeaves: 52
         }
@@ -100,7 +100,7 @@ extension Event {
         case .syncReply(_, let payload): "sync reply from \(payload.sender)"
         case .snapshotReceived(let group, let metadata, _): "snapshot of \(group) received: \(metadata)"
         case .loaded(let restored): "loaded \(restored.groups.map { $0.0 })"
-        case .seedReceived(let group, let seed): "seed \(seed.digest) of \(group) received"
+        case .imageReceived(let group, let image): "image \(image.digest) of \(group) received"
         default: "\(self)".shortened
         }
     }

@@ -27,9 +27,9 @@ extension NodeStorage {
                 return WorldWorkResult(isDone: true)
             case .snapshot(let group, let metadata, let machine, isReceived: false):
                 return WorldWorkResult(isDone: try save(group, metadata, machine))
-            case .seed(let group, let seed):
+            case .image(let group, let image):
                 guard let snapshots, !leaving.contains(group) else { return WorldWorkResult(isDone: false) }
-                try snapshots.saveSeed(seed, of: group)
+                try snapshots.saveImage(image, of: group)
                 return WorldWorkResult(isDone: true)
             case .snapshot(let group, let metadata, let machine, isReceived: true): return try receive(group, metadata, machine)
             }
@@ -161,7 +161,7 @@ extension WorldWork {
         case (.chunks(let a, let fromA), .chunks(let b, let fromB)): fromA == fromB && a.map(\.id) == b.map(\.id)
         case (.snapshot(let a, let first, _, let isA), .snapshot(let b, let second, _, let isB)):
             a == b && isA == isB && first.index == second.index && first.term == second.term
-        case (.seed(let a, let first), .seed(let b, let second)): a == b && first.digest == second.digest
+        case (.image(let a, let first), .image(let b, let second)): a == b && first.digest == second.digest
         default: false
         }
     }

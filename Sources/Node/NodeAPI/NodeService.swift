@@ -52,6 +52,8 @@ package protocol NodeService: SessionServer, VolumeUsageService, PathHistoryServ
     func status(with detail: NodeStatus.Detail) async -> NodeStatus
     /// The error for requests that depend on the catalog while this node's replica of it is halted; nil otherwise.
     var catalogFailure: FileFailure? { get }
+    /// Nil unless the cluster is below `FeatureLevel.floor`, and so runs no file system.
+    func refusalBelowFloor(_ operation: String) async -> FileFailure?
     /// Requests of front ends that have waited for over a second, the oldest first, 100 at most. Answers while everything else hangs.
     func waits() async -> [NodeStatus.Wait]
 
@@ -81,6 +83,7 @@ package protocol NodeService: SessionServer, VolumeUsageService, PathHistoryServ
 extension NodeService {
     package var eventLoop: (any EventLoop)? { nil }
     package var catalogFailure: FileFailure? { nil }
+    package func refusalBelowFloor(_ operation: String) async -> FileFailure? { nil }
     package var audit: AuditLog? { nil }
     package var chunks: (any ChunkService)? { nil }
 

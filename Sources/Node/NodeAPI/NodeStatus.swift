@@ -119,6 +119,8 @@ package struct NodeStatus: Sendable {
     /// The cluster's feature level, and the highest that this node supports.
     package var featureLevel = FeatureLevel.baseline
     package var supportedFeatureLevel = FeatureLevel.newest
+    /// See `NodeService.refusalBelowFloor`.
+    package var pendingUpgrade: FileFailure?
     package var certificateExpiry: CertificateExpiry?
     package var isDiskStalled = false
     /// Whether large replicas are still being read from the disk.

@@ -71,8 +71,8 @@ final class EffectInterpreter: Sendable {
         case .persist(let token, let writes): persist(token, writes)
         case .saveSnapshot(let group, let metadata, let machine): snapshots.save(group, metadata, machine)
         case .sendSnapshot(let group, let to, let metadata): snapshots.send(group, to: to, metadata)
-        case .saveSeed(let group, let seed, let token): snapshots.saveSeed(seed, of: group, token: token)
-        case .sendSeed(let group, let to, let seed): snapshots.sendSeed(seed, of: group, to: to)
+        case .saveImage(let group, let image, let token): snapshots.saveImage(image, of: group, token: token)
+        case .sendImage(let group, let to, let image): snapshots.sendImage(image, of: group, to: to)
         case .removeGroup(let group, let state):
             // In order with Raft's writes: the group may come back, and what it writes then must not be lost.
             snapshots.end(group)

@@ -66,7 +66,7 @@ extension LiveNode {
         ]
         let isFull: Int = isDiskFull ? 1 : 0
         return [
-            gauge("build_info", "Always 1; the labels identify the program.", 1, [("version", Self.version)]),
+            gauge("build_info", "Always 1; the labels identify the program.", 1, [("version", Release.number)]),
             gauge("node_info", "Always 1; the labels identify the node.", 1, identity),
             gauge("uptime_seconds", "Time since the node started.", uptime.components.seconds),
             gauge("disk_full", "1 while the write-ahead log waits for free space.", isFull),

@@ -8,8 +8,9 @@ package import Primitives
 
 // An operator's requests about replicas that may have diverged.
 extension LiveNode {
+    package func refusalBelowFloor(_ operation: String) async -> FileFailure? { await loop.read { $0.refusalBelowFloor(operation) } }
+
     package func checkReplicas() async throws(FileFailure) -> ReplicaCheckReport {
-        if let refusal = await loop.read({ $0.refusalOfReplicaCheck }) { throw refusal }
         loop.post(.checkReplicas)
         let deadline = clock.now + .seconds(5)
         while true {

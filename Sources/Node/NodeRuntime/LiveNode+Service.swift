@@ -141,14 +141,15 @@ extension LiveNode: NodeService {
     ) async throws(FileFailure) {
         guard isDiskFull, await loop.read(isNeeded) else { return }
         throw FileFailure(
-            .noSpace, operation: operation, object: object, cause: FileFailure.Wording.diskFull, hint: "free some space; reads still work"
+            .noSpace, operation: operation, object: object, cause: FileFailure.ReleasedText.diskFull,
+            hint: "free some space; reads still work", reason: .diskFull
         )
     }
 
     /// What began before the disk was full may happen yet: the answer to the wait says what it waited for.
     private func explained(_ failure: FileFailure) -> FileFailure {
         if failure.code == .timedOut,
-            let cause = failure.has(.inRead) ? data.store.coldReadFailure?.description : data.exchange.recentRefusal
+            let cause = failure.failed(in: .read) ? data.store.coldReadFailure?.description : data.exchange.recentRefusal
         {
             return FileFailure(
                 .timedOut, operation: failure.operation, object: failure.object, cause: "\(failure.cause); \(cause)", hint: failure.hint)
@@ -238,7 +239,7 @@ extension LiveNode: NodeService {
         let isHalted = view.groups.contains { $0.halt != nil }
         let state = phase == "ready" && isHalted ? "halted" : phase
         var status = NodeStatus(
-            node: NodeID(config.node.id), region: RegionID(config.node.region), clusterName: config.cluster.name, version: Self.version,
+            node: NodeID(config.node.id), region: RegionID(config.node.region), clusterName: config.cluster.name, version: Release.number,
             state: state, uptime: uptime, dataDirectory: config.dataDirectory, endpoints: endpoints, members: view.members.map(Self.member),
             groups: view.groups.map { group($0, withDigest: withDigests) },
             regions: view.regions.map {
@@ -247,6 +248,7 @@ extension LiveNode: NodeService {
             metrics: [])
         status.clusterID = config.cluster.id
         status.featureLevel = view.featureLevel
+        status.pendingUpgrade = view.pendingUpgrade
         status.certificateExpiry = certificates.expiry
         status.isDiskStalled = watchdog.isStalled
         status.isLoading = await loop.read { $0.isLoading }

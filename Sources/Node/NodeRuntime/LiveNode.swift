@@ -23,7 +23,6 @@ package struct NodeStartError: Error, Sendable, CustomStringConvertible {
 /// The live node: `NodeState` with real sockets, disks and clocks around it.
 package final class LiveNode: Sendable {
     /// Of this program, in status and gossip.
-    package static let version = "0.1.0"
 
     let config: NodeConfig
     let logger: Logger

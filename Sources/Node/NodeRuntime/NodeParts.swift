@@ -192,7 +192,7 @@ struct NodeParts {
         return MemberRecord(
             id: id, region: region, endpoints: named, incarnation: incarnation / 1_000_000_000, run: incarnation,
             facts: MemberFacts(
-                capacityBytes: disk.capacity, freeBytes: disk.free, softwareVersion: LiveNode.version, wireVersion: Message.wireVersion))
+                capacityBytes: disk.capacity, freeBytes: disk.free, softwareVersion: Release.number, wireVersion: Message.wireVersion))
     }
 
     private static func endpoints(_ founder: NodeConfig.Member) -> [NodeEndpoint] {

@@ -65,7 +65,7 @@ final class ReplicaLoader: Sendable {
                 continue
             }
             restored.groups += loaded.groups
-            restored.seeds += loaded.seeds
+            restored.images += loaded.images
         }
         restored.loading = postponed.map(\.group.group)
         later.withLock { $0 = postponed }

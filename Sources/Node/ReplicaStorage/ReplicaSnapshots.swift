@@ -31,7 +31,7 @@ package struct PageScrubStep: Sendable {
     package let repaired: StorageError?
 }
 
-/// The snapshots and seeds of a node's replicas, with the pages that they refer to.
+/// The snapshots and images of a node's replicas, with the pages that they refer to.
 ///
 /// A snapshot becomes durable in this order: its pages, its manifest, and the log record that names it. Only then are its predecessors
 /// deleted. A manifest *holds* its pages for as long as the log could name it.
@@ -39,7 +39,7 @@ package struct PageScrubStep: Sendable {
 /// Calls block. `load` may run on any thread; the other calls that change something must not overlap.
 package final class ReplicaSnapshots: Sendable {
     private struct Hold {
-        /// Nil for a seed.
+        /// Nil for an image.
         let index: UInt64?
         let name: String
         let roots: [Digest]
@@ -106,10 +106,10 @@ package final class ReplicaSnapshots: Sendable {
 
     /// Call once, with all groups of the log, before `load`. No page is freed until each of them has been loaded.
     package func beginLoading(_ recovered: [RecoveredGroup]) throws(StorageError) {
-        // The node stopped while it deleted these groups. Their pages will be freed, so a returning replica must not find their seeds.
+        // The node stopped while it deleted these groups. Their pages will be freed, so a returning replica must not find their images.
         let needed = Set(recovered.filter { $0.snapshot != nil || !$0.entries.isEmpty }.map(\.group))
         for group in try files.groups() where !isReadOnly && !needed.contains(group) {
-            if try files.hasSeeds(group) { try files.deleteSeeds(group) }
+            if try files.hasImages(group) { try files.deleteImages(group) }
         }
         state.withLock { $0.unloaded = Set(recovered.map(\.group)) }
     }
@@ -163,21 +163,22 @@ package final class ReplicaSnapshots: Sendable {
         // After an error the record may still become durable, so the hold stays.
         guard try record() else { return nil }
         // The log begins with this snapshot now, so the save has succeeded. The next one deletes what this one cannot.
-        try? deletePredecessors(of: group, before: metadata.index, withSeeds: !machine.acceptsSeeds)
+        try? deletePredecessors(of: group, before: metadata.index, withImages: !machine.acceptsImages)
         return written
     }
 
-    private func deletePredecessors(of group: GroupID, before index: UInt64, withSeeds: Bool) throws(StorageError) {
+    private func deletePredecessors(of group: GroupID, before index: UInt64, withImages: Bool) throws(StorageError) {
         try files.deleteOlder(group, than: index)
         release(group) { $0.index.map { $0 < index } == true }
-        guard withSeeds, state.withLock({ $0.holds[group]?.contains { $0.index == nil } == true }) else { return }
-        try files.deleteSeeds(group)
+        guard withImages, state.withLock({ $0.holds[group]?.contains { $0.index == nil } == true }) else { return }
+        try files.deleteImages(group)
         release(group) { $0.index == nil }
     }
 
-    package func saveSeed(_ seed: GroupMachine, of group: GroupID) throws(StorageError) {
-        guard let size = seed.pagedSize else { throw .invalid(operation: "save a seed", what: "it has no pages") }
-        _ = try write(seed, of: group, index: nil) { () throws(StorageError) in try files.beginSeed(seed.digest, of: group, pagedSize: size)
+    package func saveImage(_ image: GroupMachine, of group: GroupID) throws(StorageError) {
+        guard let size = image.pagedSize else { throw .invalid(operation: "save a seed", what: "it has no pages") }
+        _ = try write(image, of: group, index: nil) { () throws(StorageError) in
+            try files.beginImage(image.digest, of: group, pagedSize: size)
         }
     }
 
@@ -240,13 +241,13 @@ package final class ReplicaSnapshots: Sendable {
     /// Call once the log has forgotten the group.
     package func deleteAll(_ group: GroupID) throws(StorageError) {
         unstage(group)
-        if try files.hasSeeds(group) { try files.deleteSeeds(group) }
+        if try files.hasImages(group) { try files.deleteImages(group) }
         try files.deleteAll(group)
         release(group) { _ in true }
     }
 
-    /// Deletes the seeds of a replica whose snapshot has its tree.
-    func dropSeeds(_ group: GroupID) throws(StorageError) { if !isReadOnly, try files.hasSeeds(group) { try files.deleteSeeds(group) } }
+    /// Deletes the images of a replica whose snapshot has its tree.
+    func dropImages(_ group: GroupID) throws(StorageError) { if !isReadOnly, try files.hasImages(group) { try files.deleteImages(group) } }
 
     private var mayFree: Bool { !isReadOnly && (state.withLock { $0.unloaded?.isEmpty == true } || mutant == .pagesFreedWhileLoading) }
 

@@ -44,7 +44,7 @@ package enum ReplicaStorage {
     /// About how many records `restore` will load for a group.
     package static func records(toLoad group: RecoveredGroup, _ snapshots: ReplicaSnapshots) -> UInt64 {
         let snapshot = group.snapshot == nil ? nil : try? snapshotFile(of: group, snapshots)
-        let files = [snapshot].compactMap { $0 } + ((try? snapshots.files.seeds(group.group)) ?? [])
+        let files = [snapshot].compactMap { $0 } + ((try? snapshots.files.images(group.group)) ?? [])
         return files.reduce(0) { $0 + UInt64($1.pagedSize ?? 0) * 1_024 + $1.length / 64 }
     }
 
@@ -55,19 +55,19 @@ package enum ReplicaStorage {
     {
         var out = NodeState.Restored()
         for group in recovered {
-            let (metadata, machine, seeds) = try state(of: group, snapshots, readsLeaves: readsLeaves)
+            let (metadata, machine, images) = try state(of: group, snapshots, readsLeaves: readsLeaves)
             let entries = try group.entries.map { try RaftEntry(xdr: $0.payload) }
             let hard = try group.hardState.map { try HardState(xdr: $0) } ?? HardState()
             let raft = RaftRestored(hardState: hard, snapshot: metadata, entries: entries, initialConfiguration: .empty)
             if let problem = raft.problem { throw ReplicaRefusal(group: group.group, problem: problem) }
             out.groups.append((group.group, raft, machine))
-            out.seeds += seeds.map { (group.group, $0) }
+            out.images += images.map { (group.group, $0) }
             snapshots.endLoading(group.group)
         }
         return out
     }
 
-    /// The snapshot that a group's log begins with, and the seeds that its entries may need. Throws `ReplicaDamage` if one is
+    /// The snapshot that a group's log begins with, and the images that its entries may need. Throws `ReplicaDamage` if one is
     /// corrupt or missing.
     package static func state(of group: RecoveredGroup, _ snapshots: ReplicaSnapshots, readsLeaves: Bool = true) throws -> (
         SnapshotMetadata?, GroupMachine?, [GroupMachine]
@@ -83,7 +83,7 @@ package enum ReplicaStorage {
         }
         do {
             guard group.compactedIndex > 0 || group.snapshot != nil else {
-                return (nil, nil, try snapshots.files.seeds(group.group).map(load))
+                return (nil, nil, try snapshots.files.images(group.group).map(load))
             }
             guard let info = try snapshotFile(of: group, snapshots) else {
                 // A corrupt file is not listed.
@@ -95,8 +95,8 @@ package enum ReplicaStorage {
                 throw damage(snapshots.files.path(of: info), 0, "its metadata cannot be read: \(error)")
             }
             let machine = try load(info)
-            if machine.acceptsSeeds { return (metadata, machine, try snapshots.files.seeds(group.group).map(load)) }
-            try snapshots.dropSeeds(group.group)
+            if machine.acceptsImages { return (metadata, machine, try snapshots.files.images(group.group).map(load)) }
+            try snapshots.dropImages(group.group)
             return (metadata, machine, [])
         } catch StorageError.corrupt(let path, let offset, let what) {
             throw damage(path, offset, what)

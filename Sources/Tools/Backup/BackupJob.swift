@@ -206,7 +206,7 @@ package struct BackupJob: Sendable {
                 operation, "'\(name)'", failure.cause, hint: "no backup was recorded; run the same command again to resume")
         }
         if selection.names.isEmpty {
-            let isUnfinished = failure.has(.beingCloned(label: source.label))
+            let isUnfinished = failure.has(.beingCloned) && failure.object == "'\(source.label)'"
             if isUnfinished || !current.contains(where: { $0.id == source.id }) {
                 Terminal.error("warning: skipped '\(name)': \(isUnfinished ? failure.cause : "it was deleted during the backup")")
                 return nil
@@ -272,20 +272,14 @@ package struct BackupJob: Sendable {
             reason: .filesystemNotSaved)
     }
 
-    /// Reads the retention and the file quota, which a node of an older version does not report.
+    /// Reads the retention and the file quota.
     private func readLimits(of id: FilesystemID, into saved: inout SavedFilesystem, _ client: APIClient) async throws {
-        do throws(FileFailure) {
-            if saved.kind == .volume {
-                let retention = try await client.usage(of: id, within: .seconds(120)).retention
-                saved.retention = RetentionChange(versions: retention.versions, ageSeconds: retention.ageSeconds)
-                saved.isHardLimit = retention.isHardLimit
-            }
-            saved.quotaFiles = try await client.space(of: id, within: .seconds(120)).quota.files
-        } catch {
-            guard error.has(.missingRoute) else { throw error }
-            let lost = saved.kind == .volume && saved.retention.isEmpty ? "retention or file quota" : "file quota"
-            Terminal.error("warning: '\(saved.name)' is saved without any \(lost), because its node runs an older version")
+        if saved.kind == .volume {
+            let retention = try await client.usage(of: id, within: .seconds(120)).retention
+            saved.retention = RetentionChange(versions: retention.versions, ageSeconds: retention.ageSeconds)
+            saved.isHardLimit = retention.isHardLimit
         }
+        saved.quotaFiles = try await client.space(of: id, within: .seconds(120)).quota.files
     }
 
     private func warnOfLargeClone(_ name: QualifiedName, _ statistics: FilesystemStatistics) {
@@ -304,7 +298,7 @@ package struct BackupJob: Sendable {
         do throws(FileFailure) {
             return try await client.clone(source.id, version: nil, as: new).id
         } catch {
-            guard [.permissionDenied, .noSpace, .quotaExceeded, .tooLarge, .notSupported, .timedOut].contains(error.code) else {
+            guard [.permissionDenied, .noSpace, .quotaExceeded, .tooLarge, .timedOut].contains(error.code) else {
                 throw error
             }
             return nil

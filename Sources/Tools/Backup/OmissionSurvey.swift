@@ -53,25 +53,20 @@ struct OmissionSurvey {
         counts.filter { $0.1 > 0 }.map { Omission(kind: $0.0, count: UInt64($0.1), environment: environment, name: name) }
     }
 
-    /// Nil, without a warning, if the cluster has no such feature or the token may not list it.
+    /// Nil, without a warning, if  the token may not list it.
     private func list<Row>(_ subject: String, _ query: () async throws -> [Row]) async -> [Row]? {
         do { return try await query() } catch {
             let failure = error as? FileFailure
-            guard failure?.code != .notSupported, failure?.code != .permissionDenied else { return nil }
+            guard failure?.code != .permissionDenied else { return nil }
             Terminal.error(Terminal.escaped("warning: cannot list \(subject), which no backup holds: \(failure?.cause ?? "\(error)")"))
             return nil
         }
     }
 
     private func snapshots(of id: FilesystemID) async throws -> [(Omission.Kind, Int)] {
-        do throws(FileFailure) {
-            let found = try await client.snapshots(of: id)
-            let schedules: Int = found.schedule.map { _ in 1 } ?? 0
-            return [(.snapshots, found.snapshots.count), (.snapshotSchedule, schedules)]
-        } catch {
-            guard error.code == .notSupported else { throw error }
-            return []
-        }
+        let found = try await client.snapshots(of: id)
+        let schedules: Int = found.schedule.map { _ in 1 } ?? 0
+        return [(.snapshots, found.snapshots.count), (.snapshotSchedule, schedules)]
     }
 
     private func history(of saved: SavedFilesystem, id: FilesystemID) async throws -> [(Omission.Kind, Int)] {

@@ -184,10 +184,9 @@ package struct RestoreJob: Sendable {
             }
             if !json { Terminal.line("Created environment '\(environment)'.") }
         }
-        let limits = try await RestoredLimits(client)
         var restored = existing
         for item in pending {
-            restored[item.name] = try await naming(item) { try await stage(item, in: existing[item.staging], store, client, limits) }
+            restored[item.name] = try await naming(item) { try await stage(item, in: existing[item.staging], store, client) }
         }
         for item in items {
             guard let report = restored[item.name] else { continue }
@@ -258,23 +257,24 @@ package struct RestoreJob: Sendable {
         do {
             return try await body()
         } catch let failure as FileFailure {
-            let cause = failure.has(.missingRoute) ? "its node runs an older version" : failure.cause
             let remedy = failure.code == .unavailable ? "; if restored content was lost, delete '\(item.staging)' first" : ""
-            throw CommandFailure(operation, "'\(item.name)'", cause, hint: "fix that, then run the same command again to resume" + remedy)
+            throw CommandFailure(
+                operation, "'\(item.name)'", failure.cause, hint: "fix that, then run the same command again to resume" + remedy)
         }
     }
 
     /// Fills and verifies the staging file system, which an earlier run may have created.
-    private func stage(_ item: Item, in earlier: FilesystemReport?, _ store: any BackupStore, _ client: APIClient, _ limits: RestoredLimits)
+    private func stage(_ item: Item, in earlier: FilesystemReport?, _ store: any BackupStore, _ client: APIClient)
         async throws
         -> FilesystemReport
     {
         let staging: FilesystemReport
         if let earlier {
             staging = earlier
-            try await limits.lift(from: earlier.id)
+            // An interrupted run may have set the quota.
+            _ = try await client.configure(earlier.id, quota: QuotaChange(bytes: 0, files: 0))
         } else {
-            staging = try await create(item, client, limits)
+            staging = try await create(item, client)
         }
         if staging.region.name != item.saved.region, replicateTo == nil, onDemand == nil {
             Terminal.error("warning: this cluster has no region \(item.saved.region); '\(item.name)' goes to \(staging.region.name)")
@@ -292,22 +292,17 @@ package struct RestoreJob: Sendable {
                 operation, "'\(item.name)'", "the restored copy failed verification and was deleted: \(mismatch.cause)",
                 hint: "run the same command again")
         }
-        if item.saved.kind == .volume { try await dropCheckpoints(of: staging.id, named: item.name, client) }
-        try await limits.apply(item.saved, to: staging.id, named: item.name)
+        if item.saved.kind == .volume {
+            // The checkpoints are incomplete trees, which no rollback should reach.
+            _ = try await client.prune(staging.id, .keep(1))
+        }
+        // The quota comes last, because the saved content may exceed it.
+        let quota = QuotaChange(bytes: item.saved.quotaBytes, files: item.saved.quotaFiles)
+        if !quota.isEmpty { _ = try await client.configure(staging.id, quota: quota) }
         return staging
     }
 
-    /// The checkpoints are incomplete trees, which no rollback should reach.
-    private func dropCheckpoints(of volume: FilesystemID, named name: QualifiedName, _ client: APIClient) async throws {
-        do throws(FileFailure) {
-            _ = try await client.prune(volume, .keep(1))
-        } catch {
-            guard error.has(.missingRoute) || error.code == .notSupported else { throw error }
-            Terminal.error("warning: earlier versions of '\(name)' are incomplete, and a cluster with older nodes cannot prune them")
-        }
-    }
-
-    private func create(_ item: Item, _ client: APIClient, _ limits: RestoredLimits) async throws -> FilesystemReport {
+    private func create(_ item: Item, _ client: APIClient) async throws -> FilesystemReport {
         let saved = item.saved
         let hasRegion = try await client.nodes().contains { $0.state == "active" && $0.region.name == saved.region }
         let stored = saved.settings.replicateTo
@@ -320,7 +315,6 @@ package struct RestoreJob: Sendable {
         new.maximumLagBytes = saved.durability?.lagBytes
         new.settings = saved.settings
         new.retention = saved.retentionToRestore
-        new.quotaBytes = limits.initialQuotaBytes(of: saved)
         return try await client.createFilesystem(new)
     }
 

@@ -18,7 +18,7 @@ struct TaggedVersions {
         var trees: [VersionID: SavedTree] = [:]
         var attempt = 1
         while true {
-            let groups = Dictionary(grouping: try await tags().filter { $0.name != VersionTag.restoreName }, by: \.version)
+            let groups = Dictionary(grouping: try await client.tags(of: volume).filter { $0.name != VersionTag.restoreName }, by: \.version)
             do {
                 // Newest first: those tags move most.
                 for version in groups.keys.sorted(by: >) where trees[version] == nil {
@@ -40,16 +40,16 @@ struct TaggedVersions {
     /// The tags record the progress: a tree is tagged once it is verified, and the volume is emptied only while its newest version is tagged.
     func restore(_ saved: SavedFilesystem, write: (SavedTree) async throws -> Void) async throws {
         guard let last = saved.tagged.last else { return try await write(saved.tree) }
-        if try await tags().isEmpty { try await client.setTag(VersionTag.restoreName, of: volume, to: VersionID(0)) }
+        if try await client.tags(of: volume).isEmpty { try await client.setTag(VersionTag.restoreName, of: volume, to: VersionID(0)) }
         for item in saved.tagged {
-            var version = try await tags().first { item.tags.contains($0.name) }?.version
+            var version = try await client.tags(of: volume).first { item.tags.contains($0.name) }?.version
             if version == nil {
                 try await emptyIfTagged()
                 try await write(item.tree)
             }
             for name in item.tags { version = try await client.setTag(name, of: volume, to: version, client: "restore").version }
         }
-        guard try await tags().contains(where: { $0.name == VersionTag.restoreName }) else { return }
+        guard try await client.tags(of: volume).contains(where: { $0.name == VersionTag.restoreName }) else { return }
         if last.tree.digest != saved.tree.digest {
             try await emptyIfTagged()
             try await write(saved.tree)
@@ -58,17 +58,9 @@ struct TaggedVersions {
     }
 
     private func emptyIfTagged() async throws {
-        let tagged = try await tags().map(\.version)
+        let tagged = try await client.tags(of: volume).map(\.version)
         try await TreeSession.with(client, volume, readOnly: false) { session in
             if tagged.contains(try await session.sessionStatus().version) { try await session.perform(.rollback(to: VersionID(0))) }
-        }
-    }
-
-    /// A cluster with a node that predates tags cannot have any.
-    private func tags() async throws -> [VersionTag] {
-        do throws(FileFailure) { return try await client.tags(of: volume) } catch {
-            guard error.code == .notSupported else { throw error }
-            return []
         }
     }
 }

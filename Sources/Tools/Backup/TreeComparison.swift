@@ -35,11 +35,10 @@ struct TreeComparison: Sendable {
     func compare(_ tree: SavedTree) async throws {
         var inodes = InodeMap()
         var listings: [UInt64: Listing] = [:]
-        let usesBatches = try await session.client.acceptsBatches(session.id)
         for page in tree.pages {
             let entries = try await store.list(page, of: Entry.self)
-            try await inodes.visit(entries.filter { !usesBatches || !$0.isSmallFile }) { try await compare($0, at: $1, linked: $2) }
-            if usesBatches { try await compare(small: entries.filter(\.isSmallFile), inodes) }
+            try await inodes.visit(entries.filter { !$0.isSmallFile }) { try await compare($0, at: $1, linked: $2) }
+            try await compare(small: entries.filter(\.isSmallFile), inodes)
             for entry in entries {
                 if entry.isDirectory { listings[entry.inode] = Listing() }
                 listings[entry.parent]?.add(entry.name, entry.status)

@@ -32,7 +32,6 @@ struct TreeSaver: Sendable {
         var linked: Set<UInt64> = []
         var page: [[UInt8]] = []
         var pageBytes = 0
-        let usesBatches = try await session.client.acceptsBatches(session.id)
         let before = try await walk { listed in
             var batch = listed
             for index in batch.indices where !batch[index].entry.isDirectory {
@@ -41,7 +40,7 @@ struct TreeSaver: Sendable {
                 tree.files += 1
                 if attributes.type == .file, !batch[index].entry.isLink { tree.bytes += attributes.allocated }
             }
-            if usesBatches { try await readSmallFiles(&batch) }
+            try await readSmallFiles(&batch)
             for entry in try await batch.concurrentMap({ try await describe($0) }) {
                 let bytes = entry.xdrBytes
                 page.append(bytes)

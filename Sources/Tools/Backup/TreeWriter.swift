@@ -21,11 +21,10 @@ struct TreeWriter: Sendable {
         var inodes = InodeMap()
         var uncommitted: [Entry] = []
         var (count, committedBytes) = (0, UInt64(0))
-        let usesBatches = try await session.client.acceptsBatches(session.id)
         var smallFiles = SmallFileWriter(session: session, store: store, progress: progress)
         for page in tree.pages {
             for batch in Self.batches(try await store.list(page, of: Entry.self)) {
-                let (small, others) = usesBatches ? smallFiles.divide(batch) : ([], batch)
+                let (small, others) = smallFiles.divide(batch)
                 try await inodes.visit(others) { try await create($0, at: $1, linked: $2) }
                 let (absent, present) = isResuming ? try await smallFiles.divide(resuming: small) : (small, [])
                 try await inodes.visit(present) { try await create($0, at: $1, linked: $2) }

@@ -35,7 +35,7 @@ package struct ImportJob: Sendable {
 
     private static let operation = "volume import"
     private static let namedLimit = 1_000
-    /// It quadruples after each checkpoint, because below feature level 14 each displaces a version from the history.
+    /// It quadruples after each checkpoint.
     private static let checkpointInterval = Duration.seconds(60)
     /// Objects are copied in groups of about this size, and checkpoints fall between groups.
     private static let groupBytes: UInt64 = 4 << 30

@@ -75,7 +75,7 @@ package struct CommandFailure: Error, CustomStringConvertible {
 extension FileFailure {
     /// As of `name`, where the node speaks of its catalog, in which names are kept.
     package func naming(_ name: String) -> FileFailure {
-        guard has(.ofCatalog) else { return self }
-        return FileFailure(code, operation: operation, object: name, cause: cause, hint: hint)
+        guard isAbout("catalog") else { return self }
+        return FileFailure(code, operation: operation, object: name, cause: cause, hint: hint, reason: reason)
     }
 }

@@ -22,13 +22,7 @@ struct CertificateExamination {
                 }
             }
         }
-        for (node, report) in asked.answers {
-            if let expiry = report.certificateExpiry {
-                known[node.name] = expiry
-            } else if cluster.local == nil {
-                found.append(Finding(.note, "certificate of \(node.name)", "not checked: the node runs an older version"))
-            }
-        }
+        for (node, report) in asked.answers { known[node.name] = report.certificateExpiry ?? known[node.name] }
         let now = WallTime(nanoseconds: Int64(Date().timeIntervalSince1970) * 1_000_000_000)
         for (node, expiry) in known.sorted(by: { $0.key < $1.key }) {
             found += expiry.warnings(at: now).map {

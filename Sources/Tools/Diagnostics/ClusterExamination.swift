@@ -82,6 +82,7 @@ struct ClusterExamination {
             return switch row.state {
             case "stopped": Finding(.wrong, what, "not running; start it with `atoll up`, and \(log)")
             case "loading": Finding(.doubtful, what, "loading its large replicas; do not restart another node yet")
+            case "waiting": Finding(.wrong, what, "runs no file system: \(row.pendingUpgrade ?? "")")
             case "paused": Finding(.wrong, what, "paused by a signal (pid \(row.pid ?? 0)); resume it with `atoll fault heal`")
             // Its address may be one that only its own network knows.
             case "no answer, seen alive": Finding(.doubtful, what, "alive, but unreachable from this host")
@@ -91,7 +92,7 @@ struct ClusterExamination {
     }
 
     private func versions(_ seen: [(node: String, version: String)]) -> [Finding] {
-        let distinct = Set(seen.map(\.version) + [AtollVersion.text])
+        let distinct = Set(seen.map(\.version) + [Release.number])
         guard distinct.count > 1 else { return [] }
         return [
             Finding(.doubtful, "versions", "this program and the nodes run mixed versions: \(distinct.sorted().joined(separator: ", "))")

@@ -31,9 +31,8 @@ struct ContentExamination {
             out.append(Finding(.doubtful, "content", "\(first.subject) has \(first.condition)\(others); \(first.advice)"))
         }
         if let failure = unchecked.first?.failure {
-            let reason = failure.needsUpgradeToSurvey ? "a node runs an older version" : "\(failure.cause); run `atoll check content`"
-            let grade: Finding.Grade = failure.needsUpgradeToSurvey ? .note : .doubtful
-            out.append(Finding(grade, "content", "not checked for \(Self.list(unchecked.map(\.label))): \(reason)"))
+            let reason = "\(failure.cause); run `atoll check content`"
+            out.append(Finding(.doubtful, "content", "not checked for \(Self.list(unchecked.map(\.label))): \(reason)"))
         }
         let scope = "every chunk of the \(surveyed.count == 1 ? "1 file system" : "\(surveyed.count) file systems") checked"
         return out.isEmpty ? [Finding(.good, "content", "\(scope) is on two or more reachable nodes")] : out

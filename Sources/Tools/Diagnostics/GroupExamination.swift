@@ -79,7 +79,7 @@ struct GroupExamination {
         return Finding(.wrong, "volume '\(volume.label)'", "cannot commit: none of its replicated regions has a node; \(advice)")
     }
 
-    /// For a group of which no node reports an outage. Gossip takes seconds to notice a failure, and older versions report none.
+    /// For a group of which no node reports an outage. Gossip takes seconds to notice a failure.
     private static func leadership(_ what: String, _ members: [Replica]) -> Finding? {
         guard !members.isEmpty else { return Finding(.doubtful, what, "not checked: none of its replicas answered") }
         let voters = Set(members.flatMap { $0.report.voters.map(\.rawValue) })

@@ -58,7 +58,8 @@ struct HistoryExamination {
         let now = Int64(Date().timeIntervalSince1970)
         var labels: [String] = []
         for entry in measured {
-            guard let time = entry.usage.undoDroppedAt, let window = entry.usage.retention.undoSeconds else { continue }
+            guard let time = entry.usage.undoDroppedAt else { continue }
+            let window = entry.usage.retention.undoSeconds
             if now - time.seconds < Int64(clamping: window) { labels.append(entry.volume.label) }
         }
         guard !labels.isEmpty else { return [] }

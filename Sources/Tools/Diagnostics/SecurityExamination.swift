@@ -12,9 +12,7 @@ struct SecurityExamination {
         let all = await NodeMetrics.collect(cluster)
         let everywhere = all.flatMap(audit) + trust(all) + keys(all) + all.flatMap(conversion)
         guard cluster.local == nil else { return everywhere }
-        let older = all.filter { $0.value("atoll_audit_failing") == nil }
-            .map { Finding(.note, "security of \($0.node.name)", "not fully checked: the node runs an older version") }
-        let found = everywhere + all.flatMap(listeners) + all.flatMap(bucket) + older + (await tokens())
+        let found = everywhere + all.flatMap(listeners) + all.flatMap(bucket) + (await tokens())
         return found.isEmpty && !all.isEmpty ? [Finding(.good, "security", "no unsafe setting on \(all.count) nodes")] : found
     }
 

@@ -49,6 +49,9 @@ package enum StatusDisplay {
     /// One line per halted replica, unavailable group, partial fault and file system with unreachable content.
     /// In a pipe the first field distinguishes it from a node's row.
     private static func showProblems(_ rows: [StatusRows.Row]) {
+        if let text = rows.compactMap(\.pendingUpgrade).first.map({ Terminal.escaped("the cluster runs no file system: \($0)") }) {
+            Terminal.line(Terminal.outputIsTerminal ? "Unavailable: \(text)." : "unavailable\t\(text)")
+        }
         for finding in HaltedReplicas.findings(rows) {
             let text = "\(finding.what): \(finding.text)"
             Terminal.line(Terminal.outputIsTerminal ? "Error: \(text)." : "halted\t\(Terminal.escaped(text))")
@@ -91,10 +94,11 @@ package enum StatusDisplay {
     }
 
     private static func table(_ rows: [StatusRows.Row]) -> Table {
-        var table = Table(">Id", "Node", "Region", ">PID", "State", "Data", "Endpoints")
+        var table = Table(">Id", "Node", "Region", "Release", ">PID", "State", "Data", "Endpoints")
         for row in rows {
             table.add(
-                "\(row.node.id)", row.node.name, row.node.region, row.pid.map(String.init) ?? "-", row.state, row.data ?? "-",
+                "\(row.node.id)", row.node.name, row.node.region, row.release ?? "-", row.pid.map(String.init) ?? "-", row.state,
+                row.data ?? "-",
                 row.endpoints.map { "\($0.name) \($0.address)" }.joined(separator: ", "))
         }
         return table

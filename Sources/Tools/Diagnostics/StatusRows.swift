@@ -11,13 +11,16 @@ package enum StatusRows {
     package struct Row: Sendable, JSONEncodable {
         package var node: ClusterFile.Node
         package var pid: Int?
-        /// `ready`, `starting`, `loading`, `halted`, `draining`, `paused`, `stopped`, `refuses the token`, `no answer`.
+        /// Nil unless the node has answered.
+        package var release: String?
+        /// `ready`, `starting`, `loading`, `waiting`, `halted`, `draining`, `paused`, `stopped`, `refuses the token`, `no answer`.
         package var state: String
         /// `active`, `draining` or `drained`; nil where no node could be asked.
         package var data: String?
         package var endpoints: [Endpoint]
         /// Nil where it is not known.
         var dataDirectory: String?
+        package var pendingUpgrade: String?
         var groups: [GroupReport] = []
         var outages: [Outage] = []
         var partialFaults: [PartialFault] = []
@@ -29,6 +32,7 @@ package enum StatusRows {
                 $0.field("id", node.id)
                 $0.field("name", node.name)
                 $0.field("region", node.region)
+                $0.field("release", release)
                 $0.field("pid", pid)
                 $0.field("state", state)
                 $0.field("data", data)
@@ -42,7 +46,10 @@ package enum StatusRows {
     package static let refused = "refuses the token"
 
     /// A node that is loading does not vote for those replicas yet, so a rolling restart must wait for it.
-    static func state(of report: NodeReport) -> String { report.state == "ready" && report.isLoading ? "loading" : report.state }
+    static func state(of report: NodeReport) -> String {
+        guard report.state == "ready" else { return report.state }
+        return report.pendingUpgrade != nil ? "waiting" : report.isLoading ? "loading" : "ready"
+    }
 
     // MARK: A cluster elsewhere
 
@@ -58,7 +65,7 @@ package enum StatusRows {
             guard let report = reports.first(where: { $0.node.id == node.id })?.answer else { return row }
             (row.pid, row.state, row.groups, row.dataDirectory) = (report.process, state(of: report), report.groups, report.dataDirectory)
             (row.outages, row.content, row.partialFaults) = (report.outages, report.content, report.partialFaults)
-            row.timeline = report.timeline
+            (row.timeline, row.release, row.pendingUpgrade) = (report.timeline, report.version, report.pendingUpgrade)
             row.endpoints = report.endpoints.sorted { $0.name < $1.name }
             return row
         }
@@ -104,7 +111,7 @@ package enum StatusRows {
             row.state = state(of: report)
             row.groups = report.groups
             (row.outages, row.content, row.partialFaults) = (report.outages, report.content, report.partialFaults)
-            row.timeline = report.timeline
+            (row.timeline, row.release, row.pendingUpgrade) = (report.timeline, report.version, report.pendingUpgrade)
         } catch {
             row.state = (error as? FileFailure)?.has(.tokenRejected) == true ? refused : "no answer"
         }

@@ -1,6 +1,7 @@
 import APISchema
 import Comparison
 import Console
+import SettingsFiles
 import Workloads
 
 /// The output of `atoll builtin list` and `atoll builtin show`.

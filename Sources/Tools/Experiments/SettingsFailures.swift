@@ -1,5 +1,6 @@
 import Comparison
 package import Console
+import SettingsFiles
 import Workloads
 
 /// Runs `body`. If a settings file is invalid or a name is unknown, throws the `failure` made from the error's description.

@@ -22,10 +22,10 @@ extension FilesystemVerb {
             let report: FilesystemReport
             do {
                 report = try await connection.client.clone(found.id, version: version, as: new)
-            } catch let failure as FileFailure where failure.has(.within(found.id)) || failure.has(.ofCatalog) {
+            } catch let failure as FileFailure where failure.object.contains(found.id.description) || failure.isAbout("catalog") {
                 report = try await FailureNames(found, operation).run { throw failure }
             }
-            let kept: Retention? = to == .volume ? try await confirmedRetention(retention, of: report, connection) : nil
+            let kept: Retention? = to == .volume ? Retention(retention) : nil
             guard !json else { return Show.json { report.write(to: &$0) } }
             let what = version.map { " at \(snapshot ?? $0.description)" } ?? ""
             Terminal.line("Cloned \(kind.noun) '\(source)'\(what) into \(to.noun) '\(name)' (\(report.id)).")

@@ -43,18 +43,6 @@ extension FilesystemVerb {
             }
         }
     }
-
-    /// The quota of a file system that was just created. Fails if the node ignored the file quota, as older versions do.
-    func confirmedQuota(_ new: NewFilesystem, of report: FilesystemReport, _ connection: Connection) async throws -> Quota {
-        guard let files = new.quotaFiles else { return Quota(bytes: new.quotaBytes, files: nil) }
-        do {
-            return try await connection.client.configure(report.id, quota: QuotaChange(files: files))
-        } catch {
-            throw CommandFailure(
-                operation, "'\(report.label)'", "it was created, but the node did not confirm its file quota (\(error.cause))",
-                hint: "upgrade the node if it runs an older version, then run `atoll \(kind.word) configure`")
-        }
-    }
 }
 
 extension Quota {

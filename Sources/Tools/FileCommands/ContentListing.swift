@@ -53,7 +53,7 @@ package struct ContentListing: Sendable {
     }
 
     private static func reason(_ failure: FileFailure) -> String {
-        failure.has(.missingRoute) ? "its node runs an older version" : failure.cause + (failure.hint.isEmpty ? "" : "; \(failure.hint)")
+        failure.cause + (failure.hint.isEmpty ? "" : "; \(failure.hint)")
     }
 
     private func show(_ row: Row) {

@@ -16,8 +16,8 @@ extension FilesystemVerb {
             } catch {
                 throw error.naming("'\(name)'")
             }
-            let kept: Retention? = kind == .volume ? try await confirmedRetention(new.retention, of: report, connection) : nil
-            let quota = try await confirmedQuota(new, of: report, connection)
+            let kept: Retention? = kind == .volume ? Retention(new.retention) : nil
+            let quota = Quota(bytes: new.quotaBytes, files: new.quotaFiles)
             guard !json else { return Show.json { report.write(to: &$0) } }
             Terminal.line("Created \(kind.noun) '\(name)' (\(report.id)) in environment '\(report.environment)'.")
             Terminal.line(
@@ -73,7 +73,7 @@ extension FilesystemVerb {
                 operation: operation, object: old)
             do {
                 _ = try await connection.client.rename(report.id, to: new)
-            } catch let failure as FileFailure where failure.has(.of(report.id)) || failure.has(.ofCatalog) {
+            } catch let failure as FileFailure where failure.isAbout(report.id) || failure.isAbout("catalog") {
                 var told = CommandFailure(failure, operation)
                 told.object = "'\(old)'"
                 throw told

@@ -239,10 +239,9 @@ package struct PutVerb: Sendable {
         let deletions: DeletionGuard = DeletionGuard(options, operation)
         if let undo { try await prepareMirror(of: trees.map { $0.root }, and: others, source, deletions, undo, files) }
         var totals = others.isEmpty ? TransferTotals() : try await store(others, files)
-        let usesBatches: Bool = trees.isEmpty ? false : try await files.client.acceptsBatches(files.session)
         for tree in trees {
             let writer: StoredWriter = StoredWriter(
-                files: files, options: options, usesBatches: usesBatches, root: tree.root.item.remote, deletions: deletions, undo: undo)
+                files: files, options: options, root: tree.root.item.remote, deletions: deletions, undo: undo)
             totals.add(try await store(tree.root, bytes: tree.bytes, source, writer))
         }
         if options.isDryRun { try deletions.requireWithinLimit(totals.deleted) }
@@ -321,7 +320,7 @@ package struct PutVerb: Sendable {
             throw CommandFailure(operation, files.shown(root.item.remote), "it is a file", hint: "add --delete to replace it")
         }
         // A staging session may be behind the newest version, so a file that it skipped would not replace what others committed since.
-        var skipsUnchanged = force && root.isStored && !stages && writer.usesBatches
+        var skipsUnchanged = force && root.isStored && !stages
         // Digests outlive chunks that were lost with their nodes, so a stored file with the right ones may be unreadable.
         if skipsUnchanged, try await files.client.mayLackContent(files.filesystem) { skipsUnchanged = false }
         do {

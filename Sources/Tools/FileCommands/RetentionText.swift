@@ -69,11 +69,17 @@ package enum RetentionText {
 }
 
 extension Retention {
+    /// The retention of a volume that was just created with `wanted`.
+    init(_ wanted: RetentionChange) {
+        self = .standard
+        if let count = wanted.versions, count > 0 { (versions, isHardLimit) = (count, true) }
+        if let age = wanted.ageSeconds, age > 0 { ageSeconds = age }
+    }
+
     /// Sentences that follow "It keeps": `the last 1,000 versions, with no age limit. Beyond them, a deletion can be undone for 1d.`
     package var summary: String {
         let count: String = versions == 1 ? "only the newest version" : "the last \(RetentionText.versions(UInt64(versions)))"
         let age: String = ageSeconds.map { "for up to \(RetentionText.duration($0))" } ?? "with no age limit"
-        guard let undoSeconds else { return "\(count), \(age)." }
         guard !isHardLimit else { return "\(count), \(age). The count is a hard limit: undo reaches no further." }
         return "\(count), \(age). Beyond them, a deletion can be undone for \(RetentionText.duration(undoSeconds))."
     }
@@ -93,24 +99,6 @@ extension VolumeUsage {
 }
 
 extension FilesystemVerb {
-    /// The retention of a volume that was just created with `wanted`. Fails if the node ignored the age limit, as older versions do.
-    func confirmedRetention(_ wanted: RetentionChange, of volume: FilesystemReport, _ connection: Connection) async throws -> Retention {
-        var retention = Retention.standard
-        if let versions = wanted.versions, versions > 0 { (retention.versions, retention.isHardLimit) = (versions, true) }
-        guard let age = wanted.ageSeconds, age > 0 else {
-            // The node may have no replica yet. If its level is unknown, no undo is promised.
-            let status = try? await connection.client.status()
-            retention.hasUndoHistory = status?.supportsUndoHistory ?? false
-            return retention
-        }
-        do {
-            return try await connection.client.usage(of: volume.id).retention
-        } catch {
-            throw CommandFailure(
-                operation, "'\(volume.label)'", "the volume was created, but the node did not confirm its age limit (\(error.cause))",
-                hint: "upgrade the node if it runs an older version, then run `atoll volume configure`")
-        }
-    }
 
     func showRetention(_ retention: Retention) {
         Terminal.line("It keeps \(retention.summary)")

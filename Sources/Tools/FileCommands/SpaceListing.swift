@@ -65,10 +65,6 @@ package struct SpaceListing: Sendable {
         }
     }
 
-    private static func note(_ failure: FileFailure) -> String {
-        failure.has(.missingRoute) ? "its node runs an older version" : failure.cause
-    }
-
     private func showTable(_ rows: [Row], _ total: FilesystemSpace) {
         func sizes(_ space: FilesystemSpace) -> [String] {
             ["\(space.files)", Show.bytes(space.liveBytes), Show.bytes(space.historyBytes), Show.bytes(space.deduplicatedBytes)]
@@ -85,7 +81,7 @@ package struct SpaceListing: Sendable {
                 cells.append(isOver ? "over quota" : "")
             } else {
                 cells += Array(repeating: "-", count: 6)
-                cells.append(row.failure.map { "unavailable: \(Self.note($0))" } ?? "")
+                cells.append(row.failure.map { "unavailable: \($0.cause)" } ?? "")
             }
             table.add(row: cells)
         }
@@ -101,7 +97,7 @@ package struct SpaceListing: Sendable {
             writer.field("environment", row.filesystem.environment)
             FilesystemSpace.writeSizes(of: row.space, to: &writer)
             (row.space?.quota ?? Quota(bytes: nil, files: nil)).writeFields(to: &writer)
-            writer.field("error", row.failure.map { Self.note($0) })
+            writer.field("error", row.failure.map { $0.cause })
         }
         Show.json { writer in
             writer.object { writer in

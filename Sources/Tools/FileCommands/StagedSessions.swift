@@ -176,7 +176,7 @@ package struct StagedSessions {
         } catch {
             result = .failure(error)
         }
-        if case .failure(let failure) = result, failure.has(.badSession) {
+        if case .failure(let failure) = result, failure.has(.sessionEnded) {
             guard connection.directory != nil else {
                 throw CommandFailure(
                     self.operation, volume.label, "the mount's session has just ended", hint: "try again: the mount starts a new session")

@@ -61,7 +61,7 @@ struct LastCommit {
     private func finalFailure(_ error: FileFailure) -> CommandFailure {
         var failure = CommandFailure(error, "commit at the end of the mount")
         failure.object = "of \(source)"
-        if !error.has(.inCommit) { failure.cause = "\(error.operation) \(error.object): \(error.cause)" }
+        if !error.failed(in: .commit) { failure.cause = "\(error.operation) \(error.object): \(error.cause)" }
         return failure
     }
 

@@ -16,7 +16,7 @@ struct MountAttachment: Sendable {
     let journal: JournalFile?
     let claim: ExclusiveClaim?
     /// Nil if all reads go through the session.
-    let holders: HolderReads?
+    let holders: DirectReadClient?
 
     /// For a mount that has failed to start. What the previous mount had staged stays for the next attempt.
     func abort() async {
@@ -36,8 +36,12 @@ extension MountRun {
         options.version = try await connection.client.resolve(optional: settings.version(), in: found.id)
         (options.readOnly, options.requireLocal) = (settings.spec.isReadOnly, settings.requireLocal)
         let cluster = try await connection.client.status()
-        // Older nodes refuse the option.
-        if found.id.kind == .volume, settings.spec.commitInterval != nil, cluster.supportsSilentCommits {
+        guard cluster.supportedFeatureLevel ?? 0 >= UInt64(Release.floor) else {
+            throw CommandFailure(
+                "mount", settings.source, "its node runs a release that is too old for atoll \(Release.number)",
+                hint: "upgrade the nodes first, or mount with their release")
+        }
+        if found.id.kind == .volume, settings.spec.commitInterval != nil {
             options.silentCommitMessage = "recovered from a mount that stopped responding (\(name.prefix(400)))"
         }
         let nodes = RegionNodes(connection.client, region: cluster.region.name, endpoints: connection.endpoints)
@@ -67,7 +71,7 @@ extension MountRun {
                 nodes, found.id, options, link: link, status: begun, timeoutPolicy: settings.timeoutPolicy, spool: journal?.spool,
                 journalFile: journal, delegate: delegate)
             if found.id.kind == .volume { await endpoint.maintainCheckpoint() }
-            let holders: HolderReads? = found.id.kind == .volume ? connection.client.holderReads() : nil
+            let holders: DirectReadClient? = found.id.kind == .volume ? connection.client.directReadClient() : nil
             let attachment = MountAttachment(
                 endpoint: endpoint, nodes: nodes, version: begun.version, journal: journal, claim: claim, holders: holders)
             return (attachment, left?.leftover)

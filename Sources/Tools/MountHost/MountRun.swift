@@ -93,7 +93,6 @@ package struct MountRun: Sendable {
     /// The mount of an `atoll run` has a `MountGuard` under it, and leaves signals to the run.
     private func start(_ found: FilesystemReport, _ connection: Connection, isRun: Bool) async throws -> Served {
         Allocator.configure()
-        try await requireSupport(connection)
         let delegate = MountSessionDelegate(volume: found.id.description, clientName: settings.clientName)
         let tag = try await followedTag(found, connection)
         let (attachment, inherited) = try await attach(to: found, connection, delegate, startingAt: tag?.version)
@@ -205,13 +204,6 @@ package struct MountRun: Sendable {
         return Served(
             attachment: attachment, mount: mount, recorder: recorder, record: record, over: over, tasks: tasks,
             reporter: reporter)
-    }
-
-    private func requireSupport(_ connection: Connection) async throws {
-        guard settings.spec.isOn(.reloadEvery), try await !connection.client.status().supportsLosslessReloads else { return }
-        throw CommandFailure(
-            "mount", settings.source, "periodic reloads need feature level 20",
-            hint: "upgrade every node, or mount without \(settings.syntax.name(.reloadEvery))")
     }
 
     /// Also checks that the node can be followed. A region that is cut off starts on the position that it knows, and catches up later.

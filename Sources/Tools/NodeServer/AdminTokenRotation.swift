@@ -35,7 +35,7 @@ package enum AdminTokenRotation {
                 try write(before, to: path)
                 throw CommandFailure(
                     operation, unaware.joined(separator: ", "), "the new token was not loaded, so nothing changed",
-                    hint: "read the node's log, or restart it if it runs an older version")
+                    hint: "read the node's log")
             }
             try write([new], to: path)
             for old in tokens where old != new {

@@ -1,9 +1,9 @@
-import Comparison
 import Console
 import Foundation
 package import NodeAPI
 import NodeRuntime
 import S3Client
+import SettingsFiles
 import Workloads
 import Yams
 

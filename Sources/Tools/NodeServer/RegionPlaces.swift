@@ -1,8 +1,8 @@
-import Comparison
 import Console
 import LocalCluster
 import NodeAPI
 import Primitives
+import SettingsFiles
 import Synchronization
 import Workloads
 

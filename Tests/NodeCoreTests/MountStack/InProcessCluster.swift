@@ -50,13 +50,13 @@ final class InProcessCluster: @unchecked Sendable {
     /// Nodes stay down while this is false.
     private var restartsNodes = true
 
-    init(seed: UInt64, keptVersions: UInt32 = 1_000, mutant: NodeMutant? = nil, older: [Int] = [], nearNodes: Int = 2) throws {
+    init(seed: UInt64, keptVersions: UInt32 = 1_000, mutant: NodeMutant? = nil, nearNodes: Int = 2) throws {
         self.nearNodes = nearNodes
         generator = SeededGenerator(seed: seed)
         cluster = TestCluster(
             [.init(name: "eu", nodes: nearNodes), .init(name: "us", nodes: 1), .init(name: "ap", nodes: 1)], roundTrip: { _, _ in 20 },
             seed: seed,
-            older: older, settings: { ($0.mutant, $0.snapshotEntries) = (mutant, 16) })
+            settings: { ($0.mutant, $0.snapshotEntries) = (mutant, 16) })
         precondition(cluster.settle())
         volume = try cluster.create(.volume, "v", region: "us", on: nearNodes, keptVersions: keptVersions)
         cluster.run(for: .seconds(10))

@@ -15,10 +15,10 @@ import Testing
 @Suite struct MountStackFailoverTests {
     private let large = ClusterDriver.bytes(9_000, seed: 1)
 
-    private func run(keptVersions: UInt32 = 1_000, older: [Int] = [], _ body: (InProcessCluster, TestMount) async throws -> Void)
+    private func run(keptVersions: UInt32 = 1_000, _ body: (InProcessCluster, TestMount) async throws -> Void)
         async throws
     {
-        let cluster = try InProcessCluster(seed: 1, keptVersions: keptVersions, older: older)
+        let cluster = try InProcessCluster(seed: 1, keptVersions: keptVersions)
         defer { cluster.stop() }
         let mount = TestMount(try await cluster.endpoint())
         try await body(cluster, mount)
@@ -346,20 +346,6 @@ import Testing
             #expect(files.holds.results.count == 1 && files.namespace.heldVersions == [VersionID(0), VersionID(1)])
             #expect(copy.holds.xdrBytes == files.holds.xdrBytes && copy.holds.results == files.holds.results)
             #expect(copy.namespace.heldVersions == files.namespace.heldVersions)
-        }
-    }
-
-    @Test func belowFeatureLevelSevenOnlyAnUnchangedSnapshotSurvives() async throws {
-        try await run(older: [3]) { cluster, mount in
-            try await mount.put([1], as: "file")
-            try await mount.commit()
-            let reader = TestMount(try await cluster.endpoint(readOnly: true))
-            try await mount.put([2], as: "staged")
-            cluster.killRegion()
-            #expect(try await reader.get("file") == [1])
-            #expect(await code { try await mount.commit() } == .ioError)
-            try await mount.reload()
-            #expect(try await mount.names() == ["file"])
         }
     }
 

@@ -53,23 +53,6 @@ import Testing
         let refusal = await #expect(throws: FileFailure.self) { try await mount.sync(log) }
         #expect(refusal?.code == .readOnly)
     }
-
-    /// Below feature level 16 the volume cannot set them aside.
-    @Test func anOlderClusterRefusesRecoveredChangesThatWouldOverwriteAFile() async throws {
-        let (cluster, journal) = (try InProcessCluster(seed: 1, older: [1]), try TestJournal())
-        defer { cluster.stop() }
-        let change = FileOperation.resume(.changeWriter(.claim(nonce: 1, name: "host", takeOver: false)))
-        let first = TestMount(try await cluster.endpoint(journal: try journal.open()))
-        let refusal = await #expect(throws: FileFailure.self) { try await first.endpoint.perform(change, within: .seconds(60)) }
-        #expect(refusal?.code == .notSupported)
-        try await first.put([1], as: "data")
-        let other = TestMount(try await cluster.endpoint(on: cluster.farNode))
-        try await other.put([2], as: "data")
-        try await other.commit()
-        first.endpoint.state.withLock { $0.volume.isRecovered = true }
-        let failure = await #expect(throws: FileFailure.self) { try await first.commit() }
-        #expect(failure?.code == .conflict && cluster.content(of: "data", in: cluster.state(atLeast: VersionID(1)).tree) == [2])
-    }
 }
 
 private struct TakeoverRun {

@@ -97,24 +97,4 @@ import Testing
         #expect(try await mount.get("file") == (1...40).flatMap { [UInt8](repeating: $0, count: 100) })
         await endpoint.end(closes: false)
     }
-
-    /// Below feature level 12. Another host has replaced the file, so its inode no longer shows whether the first attempt was applied.
-    @Test(arguments: ["remove", "rename", "exchange"]) func aNameChangeOfUnknownOutcomeFails(change: String) async throws {
-        let cluster = try InProcessCluster(seed: 1, older: [0])
-        defer { cluster.stop() }
-        let share = try cluster.createNetworkFileSystem(quota: 1 << 20)
-        let mount = TestMount(try await cluster.endpoint(of: share), kind: .nfs)
-        let other = TestMount(try await cluster.endpoint(on: cluster.farNode, of: share), kind: .nfs)
-        for name in ["a", "b", "new"] { try await other.put(Array(name.utf8), as: name) }
-        for name in ["a", "b"] { _ = try await mount.lookUp(name) }
-        try await other.rename("new", to: "a")
-        cluster.killRegion()
-        let (a, b) = (Place(parent: NodeTable.root, name: Array("a".utf8)), Place(parent: NodeTable.root, name: Array("b".utf8)))
-        let failure = await #expect(throws: FileFailure.self) {
-            if change == "remove" { return try await mount.remove("a") }
-            try await mount.files.names.rename(a, to: b, flags: change == "exchange" ? 2 : 0)
-        }
-        #expect(failure?.code == .ioError)
-        for host in [mount, other] { await host.endpoint.end(closes: false) }
-    }
 }

@@ -58,7 +58,8 @@ extension JSON {
 /// Reading fields of a request or a reply: a missing or mistyped field is an `invalid` failure that names it.
 extension JSON {
     package static func invalid(_ field: String, _ cause: String) -> FileFailure {
-        FileFailure(.invalid, operation: "decode", object: field, cause: cause, hint: FileFailure.Wording.seeSchema)
+        FileFailure(
+            .invalid, operation: "decode", object: field, cause: cause, hint: FileFailure.ReleasedText.seeSchema, reason: .malformedRequest)
     }
 
     private func required(_ name: String, _ wanted: String) throws(FileFailure) -> JSON {

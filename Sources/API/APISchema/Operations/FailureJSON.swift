@@ -1,13 +1,14 @@
 package import FileAPI
 
 /// The JSON of an error, the same for every route:
-/// `{"error": {"code": "not_found", "operation": "stat", "object": "/a", "cause": "…", "hint": "…"}}`.
+/// `{"error": {"code": "not_found", "reason": null, "operation": "stat", "object": "/a", "cause": "…", "hint": "…"}}`.
 extension FileFailure: JSONEncodable {
     package func write(to writer: inout JSONWriter) {
         writer.object { writer in
             writer.key("error")
             writer.object {
                 $0.field("code", code.word)
+                $0.field("reason", reason?.rawValue)
                 $0.field("operation", operation)
                 $0.field("object", object)
                 $0.field("cause", cause)
@@ -22,7 +23,13 @@ extension FileFailure: JSONEncodable {
             let object = error["object"]?.text, let cause = error["cause"]?.text
         else { return nil }
         let code = Code.allCases.first { $0.word == word } ?? .ioError
-        self.init(code, operation: operation, object: object, cause: cause, hint: error["hint"]?.text ?? "")
+        let hint = error["hint"]?.text ?? ""
+        // A node of feature level 24 sends no such field. A null means that the failure has no reason.
+        guard case .object(let fields) = error, let reason = fields.first(where: { $0.name == "reason" })?.value else {
+            self.init(released: code, operation: operation, object: object, cause: cause, hint: hint)
+            return
+        }
+        self.init(code, operation: operation, object: object, cause: cause, hint: hint, reason: reason.text.flatMap(Reason.init))
     }
 
     /// The HTTP status of a failure of this code.

@@ -172,10 +172,6 @@ extension SessionStatus {
         reloads = try json.optionalUnsigned("reloads")
         acceptsBatches = try json.bool("accepts_batches")
         wantsCheckpoint = try json.bool("wants_checkpoint")
-        acceptsLargeFills = try json.bool("accepts_large_fills")
-        acceptsMountSteps = try json.bool("accepts_mount_steps")
-        keepsReceipts = try json.bool("keeps_receipts")
-        checksNames = try json.bool("checks_names")
         mayBeStale = try json.bool("may_be_stale")
         hasRoom = try json.bool("has_room")
         guard let exclusive = json["writer"] else { return }

@@ -238,10 +238,9 @@ extension SessionStatus: JSONEncodable {
         writer.field("accepts_batches", acceptsBatches)
         writer.field("has_room", hasRoom)
         if wantsCheckpoint { writer.field("wants_checkpoint", true) }
-        if acceptsLargeFills { writer.field("accepts_large_fills", true) }
-        if acceptsMountSteps { writer.field("accepts_mount_steps", true) }
-        if keepsReceipts { writer.field("keeps_receipts", true) }
-        if checksNames { writer.field("checks_names", true) }
+        // A mount of feature level 24 would stop using receipts and fences without these.
+        let capabilities = filesystem.kind == .volume ? ["accepts_large_fills"] : ["keeps_receipts", "checks_names"]
+        for name in capabilities + ["accepts_mount_steps"] { writer.field(name, true) }
         if mayBeStale { writer.field("may_be_stale", true) }
         if let exclusive = self.writer { writer.field("writer", exclusive) }
     }

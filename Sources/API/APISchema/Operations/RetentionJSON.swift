@@ -11,13 +11,11 @@ extension Retention: JSONEncodable {
         writer.field("undo_window_s", undoSeconds)
     }
 
-    /// An older node cannot tell an explicit limit of 1,000 from the default, and has no undo history.
     package init(json: JSON) throws(FileFailure) {
         let count: UInt32 = try json.small("kept_versions")
         self.init(
             versions: count, ageSeconds: try json.optionalUnsigned("kept_age_s"),
-            isHardLimit: try json.bool("hard_limit", default: count != Retention.standard.versions))
-        hasUndoHistory = json["undo_window_s"] != nil
+            isHardLimit: try json.bool("hard_limit"))
     }
 }
 

@@ -15,7 +15,6 @@ extension SessionOptions: JSONEncodable {
             if keepsNumbers { $0.field("keep_numbers", true) }
             if keepsSnapshot { $0.field("keep_snapshot", true) }
             if claim != 0 { $0.field("claim", claim) }
-            origin?.writeFields(to: &$0)
             if asksOnce { $0.field("ask_once", true) }
             if waitsForCloses { $0.field("wait_for_closes", true) }
             if tellsWaits { $0.field("tell_waits", true) }
@@ -46,7 +45,6 @@ extension SessionOptions: JSONEncodable {
         keepsNumbers = try json.bool("keep_numbers")
         keepsSnapshot = try json.bool("keep_snapshot")
         claim = try json.unsigned("claim", default: 0)
-        origin = try SnapshotOrigin(fieldsOf: json)
         asksOnce = try json.bool("ask_once")
         waitsForCloses = try json.bool("wait_for_closes")
         tellsWaits = try json.bool("tell_waits")

@@ -1,7 +1,7 @@
 internal import FileAPI
 internal import Primitives
 
-/// The fields `snapshot_version` and `own_versions` of a session's options and status.
+/// The fields `snapshot_version` and `own_versions` of a session's status.
 extension SnapshotOrigin {
     func writeFields(to writer: inout JSONWriter) {
         writer.field("snapshot_version", version.rawValue)

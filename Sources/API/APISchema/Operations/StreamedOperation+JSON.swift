@@ -98,7 +98,8 @@ extension JSON {
     package static func document(_ bytes: [UInt8], of what: String, values: Int) throws(FileFailure) -> JSON {
         do throws(JSONError) { return try JSONParser.parse(bytes, valueLimit: values) } catch {
             throw FileFailure(
-                .invalid, operation: "decode", object: what, cause: "invalid JSON: \(error)", hint: FileFailure.Wording.seeSchema)
+                .invalid, operation: "decode", object: what, cause: "invalid JSON: \(error)", hint: FileFailure.ReleasedText.seeSchema,
+                reason: .malformedRequest)
         }
     }
 }

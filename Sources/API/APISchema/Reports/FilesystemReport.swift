@@ -22,7 +22,7 @@ package struct FilesystemReport: Sendable, Hashable, JSONEncodable {
     package var learners: [NodeID]
     /// In the answer to a creation: false where it existed.
     package var wasCreated: Bool?
-    /// The `version` that it was created with, which the Python SDK checks. Nil from an older node.
+    /// The `version` that it was created with, which the Python SDK checks.
     package var version: UInt32?
     package var settings = CreationSettings()
     /// Only in the answer to `GET /v1/filesystems/{id}`: a node was removed, and not every chunk has been found in its place since.

@@ -20,14 +20,10 @@ package struct NodeReport: Sendable, Hashable {
     package var groups: [GroupReport]
     /// The cluster's feature level, and the highest that the node supports; nil from a node that predates feature levels.
     package var featureLevel: UInt64?
-    package var supportsUndoHistory: Bool { featureLevel ?? 0 >= 21 }
-    package var supportsExclusiveWriters: Bool { featureLevel ?? 0 >= 16 }
-    package var supportsSilentCommits: Bool { featureLevel ?? 0 >= 17 }
-    package var supportsLosslessReloads: Bool { featureLevel ?? 0 >= 20 }
     package var supportedFeatureLevel: UInt64?
-    /// Nil from a node of an older version.
     package var certificateExpiry: CertificateExpiry?
-    /// Empty from a node of an older version.
+    /// Why the node serves no file system yet; nil unless the cluster is below the floor.
+    package var pendingUpgrade: String?
     package var outages: [Outage] = []
     package var partialFaults: [PartialFault] = []
     /// Oldest first.
@@ -114,6 +110,7 @@ extension NodeReport: JSONEncodable {
             $0.field("content", content)
             $0.field("feature_level", featureLevel)
             $0.field("supported_feature_level", supportedFeatureLevel)
+            if let pendingUpgrade { $0.field("pending_upgrade", pendingUpgrade) }
             if let certificateExpiry { $0.field("certificate_expiry_s", certificateExpiry) }
         }
     }
@@ -128,6 +125,7 @@ extension NodeReport: JSONEncodable {
         clusterID = json["cluster_id"]?.text
         isLoading = try json.bool("loading")
         featureLevel = json["feature_level"]?.uint64
+        pendingUpgrade = json["pending_upgrade"]?.text
         supportedFeatureLevel = json["supported_feature_level"]?.uint64
         certificateExpiry = json["certificate_expiry_s"].flatMap { CertificateExpiry(json: $0) }
         if json["outages"] != nil { outages = try json.rows("outages") { json throws(FileFailure) in try Outage(json: json) } }

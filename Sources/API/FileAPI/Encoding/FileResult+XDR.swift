@@ -60,16 +60,25 @@ extension FilesystemStatistics: XDRCodable {
     }
 }
 
+/// The upper half of the code's word is 0 in the released form. Otherwise it is 1 plus the reason's number, or 1 without a reason.
 extension FileFailure: XDRCodable {
     package func encode(to writer: inout XDRWriter) {
-        writer.write(code.rawValue)
+        writer.write(code.rawValue | (encodesReason ? UInt32((reason?.number ?? 0) + 1) << 16 : 0))
         for text in [operation, object, cause, hint] { writer.write(text) }
     }
-    package init(from reader: inout XDRReader) throws(XDRError) {
-        let raw = try reader.uint32()
-        guard let code = Code(rawValue: raw) else { throw .badValue(what: "failure", value: UInt64(raw)) }
-        self.init(
-            code, operation: try reader.string(), object: try reader.string(), cause: try reader.string(), hint: try reader.string())
+
+    package init(from reader: inout XDRReader) throws(XDRError) { try self.init(from: &reader, unknownCode: nil) }
+
+    init(from reader: inout XDRReader, unknownCode: Code?) throws(XDRError) {
+        let word = try reader.uint32()
+        guard let code = Code(rawValue: word & 0xFFFF) ?? unknownCode else { throw .badValue(what: "failure", value: UInt64(word)) }
+        let (operation, object, cause, hint) = (try reader.string(), try reader.string(), try reader.string(), try reader.string())
+        guard word >> 16 > 0 else {
+            self.init(released: code, operation: operation, object: object, cause: cause, hint: hint)
+            return
+        }
+        self.init(code, operation: operation, object: object, cause: cause, hint: hint, reason: Reason(number: Int(word >> 16) - 1))
+        encodesReason = true
     }
 }
 
@@ -163,8 +172,8 @@ extension FileResult: XDRCodable {
 }
 
 extension FileResult {
-    /// Whether it is written in a form that programs before version 4 of the wire can not read.
-    package var tellsBirth: Bool {
+    /// Whether the creation times follow the attributes.
+    fileprivate var tellsBirth: Bool {
         switch self {
         case .attributes(let attributes): attributes.born != nil
         case .entries(let entries, _): !entries.isEmpty && entries.allSatisfy { $0.attributes.born != nil }
@@ -172,7 +181,7 @@ extension FileResult {
         }
     }
 
-    /// For those programs.
+    /// The shorter form for clients, which do not show creation times.
     package var withoutBirth: FileResult {
         switch self {
         case .attributes(var attributes):

@@ -169,12 +169,24 @@ extension StreamedOperation: XDRCodable {
     }
 }
 
+extension StreamedAnswer {
+    /// See `FileFailure.encodingReason`.
+    package func encodingReasons(_ encodes: Bool) -> StreamedAnswer {
+        switch self {
+        case .failed(let failure): return .failed(failure.encodingReason(encodes))
+        case .batch(var result, let cost, let waits):
+            result.failure = result.failure?.encodingReason(encodes)
+            return .batch(result, cost, waits)
+        default: return self
+        }
+    }
+}
+
 extension StreamedAnswer: XDRCodable {
     package func encode(to writer: inout XDRWriter) {
         switch self {
         case .plain(let result, let handle, let cost, let waits):
             writer.write(UInt32(1))
-            // Clients are of all ages, and none of them shows it.
             writer.write(result.withoutBirth)
             writer.write(handle != nil)
             if let handle { writer.write(handle.rawValue) }
@@ -238,8 +250,7 @@ extension XDRWriter {
 extension XDRReader {
     /// A code that only a newer node knows becomes `ioError`.
     mutating func failureOfAnyVersion() throws(XDRError) -> FileFailure {
-        let code = FileFailure.Code(rawValue: try uint32()) ?? .ioError
-        return FileFailure(code, operation: try string(), object: try string(), cause: try string(), hint: try string())
+        try FileFailure(from: &self, unknownCode: .ioError)
     }
 
     fileprivate mutating func cost() throws(XDRError) -> OperationCost {

@@ -1,6 +1,6 @@
 package import Primitives
 
-/// A request that only a mount needs (docs/formats/wire.md#mount-steps). All require feature level 11 or later.
+/// A request that only a mount needs (docs/formats/wire.md#mount-steps).
 ///
 /// A *view* is a snapshot of a volume session, numbered by `SessionStatus.reloads`. A kernel keeps using inodes after its session has
 /// moved on, so the node keeps the earlier views that the mount asks for.
@@ -10,7 +10,7 @@ package enum MountStep: Hashable, Sendable {
     /// Performs a query in a view that the session has left. A file that it opens keeps that content.
     case inEarlierView(UInt64, FileOperation)
     /// Keeps these earlier views and all from `from` on, and releases the others. With `followsAppends`, the readers of a file that
-    /// has only grown continue in the next view, and `compare` reports it as `grown`. An older node ignores that.
+    /// has only grown continue in the next view, and `compare` reports it as `grown`.
     case keepViews([UInt64], from: UInt64, followsAppends: Bool = false)
     /// Returns `ObjectFates`: what has become of these objects since `view`.
     case compare([InodeID], view: UInt64)
@@ -27,9 +27,9 @@ package enum MountStep: Hashable, Sendable {
     /// Network file systems: opens a file for writing that the mount had open before a failover, even while the file system drains.
     case reopenWriter(InodeID)
     /// Network file systems: the result of a sequenced change of that session. Fails with `noData` if the change has not been applied,
-    /// which is final once the session has a successor. Requires feature level 12.
+    /// which is final once the session has a successor.
     case receipt(SessionPredecessor, SequenceMark)
-    /// Network file systems: a removal, rename or exchange that fails with `stale` unless the conditions hold. Requires feature level 13.
+    /// Network file systems: a removal, rename or exchange that fails with `stale` unless the conditions hold.
     case ifNamed([NameCondition], FileOperation)
 
     /// The most objects or views in one request, and the most former owners.

@@ -34,7 +34,6 @@ package struct SessionOptions: Hashable, Sendable {
     /// open for writing are left out until they are closed or synced.
     package var commitEvery: Duration?
     /// Resumable sessions: if the client stops responding, the node commits its closed and synced files as a recovery, with this message.
-    /// Requires feature level 17.
     package var silentCommitMessage: String?
     /// Volumes: an object that the session made keeps its number when a commit gives it one of the volume's, as long as
     /// the session lasts (of the last 262,144 of them). Mounts want it: programs tell files apart by their numbers.
@@ -44,8 +43,6 @@ package struct SessionOptions: Hashable, Sendable {
     package var keepsSnapshot = false
     /// Volumes: the `ExclusiveWriter.claim` under which the session writes, or 0.
     package var claim: UInt64 = 0
-    /// Volumes, with `startsAt`: the session sees this, if the versions for it are still kept.
-    package var origin: SnapshotOrigin?
     /// Volumes: what is staged can be had as a journal (`JournalPart`), for a front end that keeps it on a disk, and the session begins
     /// with what such a journal holds; empty for a new one. Its objects keep their numbers, also in the session that comes after it, and files
     /// that are open for reading go on in each version that it moves to.

@@ -2,7 +2,7 @@ package import Primitives
 
 /// What a volume session that keeps its snapshot sees: one version, plus its own later commits without those of others.
 package struct SnapshotOrigin: Hashable, Sendable {
-    /// Own commits that are listed at most. By default a volume keeps no more versions to rebuild the view from.
+    /// Own commits that are listed at most.
     package static let limit = 1_000
 
     package private(set) var version: VersionID

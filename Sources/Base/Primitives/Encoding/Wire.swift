@@ -1,5 +1,6 @@
 /// The wire between nodes (docs/formats/wire.md).
 package enum Wire {
-    /// The versions that this program speaks. Two nodes speak to each other where their ranges meet.
-    package static let versions: ClosedRange<UInt32> = 2...8
+    /// The versions that this program speaks. Two nodes connect if their ranges meet, so a release that changes the wire also speaks its
+    /// predecessor's version.
+    package static let versions: ClosedRange<UInt32> = 8...8
 }

@@ -63,7 +63,7 @@ package struct SnapshotPlan: Hashable, Sendable, XDRCodable {
     package init(from reader: inout XDRReader) throws(XDRError) { self.init(seconds: try reader.uint32(), keep: try reader.uint32()) }
 }
 
-/// Takes, keeps or deletes a snapshot. The first three cases require feature level 18, the others 21.
+/// Takes, keeps or deletes a snapshot.
 package enum SnapshotChange: Hashable, Sendable, XDRCodable {
     case take(name: String, by: TagAuthor)
     /// Takes one if it is due, and deletes the oldest scheduled ones beyond the plan's count, each once it has no lease. It is

@@ -1,4 +1,4 @@
-/// A request to give one path the state that it had in a version of a volume, or in a snapshot. Requires feature level 21.
+/// A request to give one path the state that it had in a version of a volume, or in a snapshot.
 package struct PathRestore: Hashable, Sendable, XDRCodable {
     package static let pathBytes = 4_096
 

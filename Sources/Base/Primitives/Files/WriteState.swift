@@ -18,7 +18,7 @@ package enum WriteMode: UInt32, Hashable, Sendable, CaseIterable {
 /// A write mode and the number of times that it has been set.
 ///
 /// A request to set the mode is the state that it wants, and applies only to the revision before. A request that arrives late therefore
-/// has no effect, and two equal read-only states prove that no file has changed between them. Requires feature level 23.
+/// has no effect, and two equal read-only states prove that no file has changed between them.
 package struct WriteState: Hashable, Sendable, XDRCodable {
     package let mode: WriteMode
     package let revision: UInt64

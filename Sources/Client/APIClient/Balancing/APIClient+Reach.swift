@@ -16,7 +16,6 @@ extension APIClient {
     /// Whether `node` does not answer at its own `address`, but does through this client's.
     package func isOnlyRoute(to node: NodeID, at address: String?, in cluster: String?) async -> Bool {
         if let address, let cluster, await answers(at: address, as: NodeReport.fingerprint(of: node, in: cluster)) { return false }
-        // An older node answers itself, in place of forwarding.
         return (try? await directed(to: node).status().node) == node
     }
 

@@ -3,11 +3,6 @@ internal import FileService
 package import NIOCore
 
 extension APIClient {
-    /// Whether the session's node supports `batch` and `readFiles`. Older nodes do not.
-    package func acceptsBatches(_ session: SessionID) async throws(FileFailure) -> Bool {
-        guard case .session(let status) = try await perform(.sessionStatus, session: session).outcome.value else { return false }
-        return status.acceptsBatches
-    }
 
     /// The content of the files of one `BatchBudget`. Nil for a file that has to be read by itself, as in `FileValue.slices`.
     package func contents(of paths: [FilePath], session: SessionID) async throws(FileFailure) -> [ByteBuffer?] {

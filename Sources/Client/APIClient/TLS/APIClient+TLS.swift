@@ -12,7 +12,7 @@ extension APIClient {
         guard let refusal = await handshakeRefusal(error) else { return FileFailure(error, call: call, address: address) }
         return FileFailure(
             .unavailable, operation: call.method.rawValue, object: call.object,
-            cause: "\(FileFailure.Wording.tlsHandshake)\(APIAddress.authority(address)) failed: \(refusal.reason)", hint: refusal.hint)
+            cause: "TLS handshake with \(APIAddress.authority(address)) failed: \(refusal.reason)", hint: refusal.hint, reason: .tlsRefused)
     }
 
     private func handshakeRefusal(_ error: any Error) async -> (reason: String, hint: String)? {

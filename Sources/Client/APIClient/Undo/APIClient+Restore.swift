@@ -15,14 +15,10 @@ extension APIClient {
         let target: String = "/v1/filesystems/\(id)/path-history?\(subject)&deleted=\(query.onlyDeletions)&limit=\(query.limit)"
         var call: Call = Call(.GET, target, object: id.description)
         call.timeout = within
-        do throws(FileFailure) {
-            let (response, body) = try await exchange(call)
-            var log: PathLog = try PathLog(json: try parse(body, call))
-            log.mayBeStale = response.headers.contains(name: APIHeader.mayBeStale)
-            return log
-        } catch {
-            throw Self.explainingMissingRoute(error, call, feature: "history of paths")
-        }
+        let (response, body) = try await exchange(call)
+        var log: PathLog = try PathLog(json: try parse(body, call))
+        log.mayBeStale = response.headers.contains(name: APIHeader.mayBeStale)
+        return log
     }
 
     /// Only a dry run is retried: a second restore could overwrite what was written after the first.
@@ -32,6 +28,6 @@ extension APIClient {
         let bare: Call = Call(.POST, "/v1/filesystems/\(id)/restore", object: request.path.description, isRepeatable: request.isDryRun)
         var call: Call = bare.with { request.write(to: &$0) }
         call.timeout = within
-        return try PathRestoreReport(json: try await json(call, feature: "restore of paths"))
+        return try PathRestoreReport(json: try await json(call))
     }
 }

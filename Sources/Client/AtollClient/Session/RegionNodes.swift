@@ -133,7 +133,8 @@ extension RegionNodes.Node: SessionNode {
             // The API refuses a deleted or excluded file system before the node's core does, and under its route's name.
             guard [.notFound, .notPermitted].contains(error.code) else { throw error }
             throw FileFailure(
-                error.code, operation: FileFailure.Wording.openSession, object: error.object, cause: error.cause, hint: error.hint)
+                error.code, operation: FileFailure.Step.openSession.rawValue, object: error.object, cause: error.cause, hint: error.hint,
+                reason: error.reason)
         }
     }
 

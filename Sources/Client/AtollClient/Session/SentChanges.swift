@@ -11,7 +11,6 @@ struct SentChanges {
         let flush: (handle: HandleID, writes: Int)?
     }
 
-    var isSupported = false
     private var last: UInt64 = 0
     private var pending: [UInt64: Change] = [:]
 

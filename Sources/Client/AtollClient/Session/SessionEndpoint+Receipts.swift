@@ -9,7 +9,7 @@ extension SessionEndpoint {
     func beginChange(_ operation: FileOperation, writes: Int, _ link: Link) -> SentChanges.Change? {
         guard !isVolume, operation.hasReceipt else { return nil }
         return state.withLock { state in
-            guard state.sent.isSupported, operation.handle.map({ state.files[$0]?.unflushed.isEmpty == false }) ?? true else { return nil }
+            guard operation.handle.map({ state.files[$0]?.unflushed.isEmpty == false }) ?? true else { return nil }
             let sender = SessionPredecessor(node: link.nodeID, session: link.session)
             return state.sent.begin(in: sender, at: .current, flush: operation.handle.map { ($0, writes) })
         }
@@ -29,7 +29,8 @@ extension SessionEndpoint {
         } catch {
             if error.code == .noData { return nil }
             guard !error.isTransient else { throw error }
-            let failure = FileFailure(error.code, operation: operation.name, object: operation.object, cause: error.cause, hint: error.hint)
+            let failure = FileFailure(
+                error.code, operation: operation.name, object: operation.object, cause: error.cause, hint: error.hint, reason: error.reason)
             delegate.log("warning: \(failure)")
             throw failure
         }
@@ -38,8 +39,21 @@ extension SessionEndpoint {
         switch operation {
         case .make(_, let new) where new.form == .file:
             return try await call(.open(path: object, mode: .write), nil, link, end).outcome.value
-        case .make, .makeNode, .link, .setAttributes, .allocate: return .attributes(try await look(object, link, end) ?? attributes)
+        case .make, .makeNode, .link, .setAttributes, .allocate:
+            return .attributes(try await self.attributes(of: object, link, end) ?? attributes)
         default: return .done
+        }
+    }
+
+    /// Nil if the object no longer exists.
+    private func attributes(of object: FilePath, _ link: Link, _ end: ContinuousClock.Instant?) async throws(FileFailure) -> FileAttributes?
+    {
+        do throws(FileFailure) {
+            let value = try await call(.stat(path: object, followLinks: false), nil, link, end).outcome.value
+            return if case .attributes(let found) = value { found } else { nil }
+        } catch {
+            guard error.code == .notFound || error.code == .stale else { throw error }
+            return nil
         }
     }
 

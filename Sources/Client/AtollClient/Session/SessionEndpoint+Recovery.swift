@@ -22,9 +22,6 @@ extension SessionEndpoint {
                 guard state.link.generation == link.generation else { return }
                 state.noteContact()
                 guard case .session(let status) = value else { return }
-                state.fencesPredecessors = !isVolume && status.acceptsMountSteps
-                state.sent.isSupported = status.keepsReceipts
-                if status.checksNames { state.checksNames = true }
                 guard isVolume, !state.volume.isMoving else { return }
                 state.volume.follow(status)
                 if state.volume.isCutOff { state.noteAbsence() }
@@ -118,8 +115,8 @@ extension SessionEndpoint {
             } else {
                 present = await isAlive(lost, within: others.isEmpty ? .seconds(4) : .seconds(1))
             }
-            // A node that is back may yet apply the requests that were broken off, so it gets a new session too if that fences them.
-            if present == .serves, !state.withLock({ $0.fencesPredecessors }) {
+            // A node that is back may yet apply the requests that were broken off, so a network file system gets a new session, which fences them.
+            if present == .serves, isVolume {
                 state.withLock { ($0.isRecovering, $0.isChangingToken) = (false, false) }
                 return delegate.log("the node at \(lost.node.address) is back; the session is intact")
             }
@@ -127,15 +124,15 @@ extension SessionEndpoint {
             let successors = (lost.node.isBalanced ? others.flatMap { [lost.node, $0] } : others) + [lost.node]
             for candidate in present == .isSilent ? successors : nodes.candidates {
                 do throws(FileFailure) {
-                    let node: any SessionNode = try await failOver(to: candidate, from: lost, wasEnded: present == .hasEnded)
+                    let node: any SessionNode = try await failOver(to: candidate, from: lost)
                     // What ended the session may have changed the region's nodes too.
                     return await nodes.learn(from: node.address)
                 } catch {
                     // The file system has been deleted, or this region may no longer use it.
-                    if [.notFound, .stale, .notPermitted].contains(error.code), error.has(.inOpenSession) {
+                    if [.notFound, .stale, .notPermitted].contains(error.code), error.failed(in: .openSession) {
                         let cause = FileFailure(
                             error.code == .notPermitted ? .notPermitted : .stale, operation: "use", object: "\(filesystem)",
-                            cause: error.cause, hint: error.hint)
+                            cause: error.cause, hint: error.hint, reason: error.reason)
                         end(with: cause)
                     }
                     guard state.withLock({ $0.end == nil }) else { return }
@@ -158,37 +155,37 @@ extension SessionEndpoint {
 
     /// Whether a node confirms that the file system no longer exists, not even in the trash.
     package func isDeleted() async -> Bool {
-        if let end = state.withLock({ $0.end }), end.code == .stale, !end.has(.inTrash(filesystem)) { return true }
+        if let end = state.withLock({ $0.end }), end.code == .stale, !end.has(.inTrash) { return true }
         let node = link.node
         do throws(FileFailure) { await node.close(try await node.open(filesystem, options: options, within: .seconds(5))) } catch {
-            return [.notFound, .stale].contains(error.code) && error.has(.inOpenSession) && !error.has(.inTrash(filesystem))
+            return [.notFound, .stale].contains(error.code) && error.failed(in: .openSession) && !error.has(.inTrash)
         }
         return false
     }
 
     /// Returns the node that has taken over. If `candidate` would forward a volume's session, a node with a replica is tried first.
-    private func failOver(to candidate: any SessionNode, from lost: Link, wasEnded: Bool) async throws(FileFailure) -> any SessionNode {
+    private func failOver(to candidate: any SessionNode, from lost: Link) async throws(FileFailure) -> any SessionNode {
         let candidateID: NodeID = try await candidate.identity()
         if isVolume, let replica = await nodes.replica(of: filesystem, insteadOf: candidate.address, avoiding: lost.nodeID) {
             do throws(FileFailure) {
-                try await takeOver(by: replica, try await replica.identity(), from: lost, wasEnded: wasEnded)
+                try await takeOver(by: replica, try await replica.identity(), from: lost)
                 return replica
             } catch {
                 guard state.withLock({ $0.end == nil }) else { throw error }
             }
         }
-        try await takeOver(by: candidate, candidateID, from: lost, wasEnded: wasEnded)
+        try await takeOver(by: candidate, candidateID, from: lost)
         return candidate
     }
 
-    private func takeOver(by node: any SessionNode, _ nodeID: NodeID, from lost: Link, wasEnded: Bool) async throws(FileFailure) {
+    private func takeOver(by node: any SessionNode, _ nodeID: NodeID, from lost: Link) async throws(FileFailure) {
         let link: Link
         var adopt: (@Sendable (inout State) -> Void)?
         if isVolume {
             let found = try await successor(on: node)
             (link, adopt) = (Link(generation: lost.generation + 1, node: node, nodeID: nodeID, session: found.session), found.adopt)
         } else {
-            link = try await networkSuccessor(on: node, nodeID, of: lost, wasEnded: wasEnded)
+            link = try await networkSuccessor(on: node, nodeID, of: lost)
         }
         // Before anybody goes on who then looks where the session is.
         delegate.moved(to: link)

@@ -10,29 +10,25 @@ import Synchronization
 // other client can get it in between, and a lock that has lapsed cannot be reclaimed.
 
 extension SessionEndpoint {
-    /// Below feature level 11 locks are released and taken again. That is done only within this time, which is less than their lease.
-    private static let lockGrace = Duration.seconds(20)
 
-    func networkSuccessor(on node: any SessionNode, _ nodeID: NodeID, of lost: Link, wasEnded: Bool) async throws(FileFailure) -> Link {
-        let (files, contact) = state.withLock { state in
+    func networkSuccessor(on node: any SessionNode, _ nodeID: NodeID, of lost: Link) async throws(FileFailure) -> Link {
+        let files = state.withLock { state in
             state.addPredecessor(SessionPredecessor(node: lost.nodeID, session: lost.session))
-            return (state.files, state.contact)
+            return state.files
         }
         let locking = files.filter { !$0.value.locks.isEmpty }.map(\.key)
         let session = try await node.open(filesystem, options: successorOptions, within: .seconds(10))
         let link = Link(generation: lost.generation + 1, node: node, nodeID: nodeID, session: session)
         do throws(FileFailure) {
             // Writes come last: whether they are sent again depends on the locks, and on the receipts of the replaced sessions.
-            var unclaimed: [HandleID] = []
             for handle in locking {
                 try await failingIfRefused(handle) { () async throws(FileFailure) in
                     guard let real = try await openAgain(handle, link) else { return }
                     state.withLock { $0.didReopen(handle, as: real, link) }
-                    if try await !reclaimLocks(handle, link) { unclaimed.append(handle) }
+                    try await reclaimLocks(handle, link)
                 }
             }
             try await endPredecessors(through: node)
-            for handle in unclaimed { try await lockAgain(handle, link, isAllowed: !wasEnded && .now - contact < Self.lockGrace) }
             for handle in files.keys {
                 try await failingIfRefused(handle) { () async throws(FileFailure) in
                     guard locking.contains(handle) else { return try await reopen(handle, link) }
@@ -95,15 +91,11 @@ extension SessionEndpoint {
         var reply: FileReply
         do throws(FileFailure) {
             reply = try await link.node.perform(operation, session: link.session, payload: nil, within: .seconds(20))
-        } catch let refusal {
-            guard refusal.code == .readOnly else { throw refusal }
+        } catch {
+            guard error.code == .readOnly else { throw error }
             // A cutover refuses new writers, and waits for this one.
-            do throws(FileFailure) {
-                reply = try await link.node.perform(
-                    .mount(.reopenWriter(file.object)), session: link.session, payload: nil, within: .seconds(20))
-            } catch {
-                throw error.code == .notSupported || error.code == .invalid ? refusal : error
-            }
+            reply = try await link.node.perform(
+                .mount(.reopenWriter(file.object)), session: link.session, payload: nil, within: .seconds(20))
         }
         guard case .opened(let real, _) = reply.outcome.value else { throw FileFailure.unexpectedReply(to: operation) }
         return real
@@ -136,9 +128,9 @@ extension SessionEndpoint {
         try await reopen(handle, link)
     }
 
-    /// Returns false if the cluster cannot reclaim locks. A lock that has lapsed is noted as lost.
-    private func reclaimLocks(_ handle: HandleID, _ link: Link) async throws(FileFailure) -> Bool {
-        guard let file = state.withLock({ $0.files[handle] }) else { return true }
+    /// A lock that has lapsed is noted as lost.
+    private func reclaimLocks(_ handle: HandleID, _ link: Link) async throws(FileFailure) {
+        guard let file = state.withLock({ $0.files[handle] }) else { return }
         let owner = LockOwner(node: link.nodeID, session: link.session, owner: file.real.rawValue)
         state.withLock { $0.files[handle]?.lockOwners = file.lockOwners.keepingFirstAndLatest(MountStep.ownerLimit - 1) + [owner] }
         do throws(FileFailure) {
@@ -147,21 +139,6 @@ extension SessionEndpoint {
                 _ = try await link.node.perform(.mount(step), session: link.session, payload: nil, within: .seconds(10))
             }
             state.withLock { $0.files[handle]?.lockOwners = [owner] }
-        } catch {
-            guard !error.isTransient else { throw error }
-            if error.code == .invalid || error.code == .notSupported { return false }
-            state.withLock { $0.loseLocks(of: handle) }
-        }
-        return true
-    }
-
-    private func lockAgain(_ handle: HandleID, _ link: Link, isAllowed: Bool) async throws(FileFailure) {
-        guard let file = state.withLock({ $0.files[handle] }), isAllowed else { return state.withLock { $0.loseLocks(of: handle) } }
-        do throws(FileFailure) {
-            for lock in file.locks {
-                let operation = FileOperation.lock(handle: file.real, range: lock.range, exclusive: lock.exclusive, wait: false)
-                _ = try await link.node.perform(operation, session: link.session, payload: nil, within: .seconds(10))
-            }
         } catch {
             guard !error.isTransient else { throw error }
             state.withLock { $0.loseLocks(of: handle) }

@@ -16,7 +16,7 @@ extension SessionEndpoint {
     /// Whether a successor would have everything that the present session has, and would fence its late requests.
     private func mayLeave(_ state: State) -> Bool {
         guard !state.isRecovering, state.end == nil else { return false }
-        guard isVolume else { return state.fencesPredecessors }
+        guard isVolume else { return true }
         let volume = state.volume
         guard volume.lostView == nil else { return false }
         return volume.checkpoint == nil ? volume.plainVersion != nil || options.version != nil : volume.journal.tear == nil

@@ -87,9 +87,6 @@ package final class SessionEndpoint: MountableSession {
         var leftOpen: [HandleID] = []
         /// Sessions of a failover in progress whose locks have yet to be ended.
         var predecessors: [SessionPredecessor] = []
-        /// Network file systems: the cluster refuses a session's late requests once it has a successor.
-        var fencesPredecessors = false
-        var checksNames = false
         /// See `SessionOptions.formerToken`.
         var formerToken: Digest?
         /// From a change of the token until its failover has ended.
@@ -137,8 +134,6 @@ package final class SessionEndpoint: MountableSession {
         self.journalFile = journalFile
         self.delegate = delegate
         var initial = State(link: link)
-        initial.fencesPredecessors = filesystem.kind == .nfs && status.acceptsMountSteps
-        (initial.sent.isSupported, initial.checksNames) = (status.keepsReceipts, status.checksNames)
         if filesystem.kind == .volume {
             initial.volume.follow(status)
             (initial.volume.isAdopted, initial.volume.hasStaged) = (status.staged > 0, status.staged > 0)
@@ -170,7 +165,6 @@ package final class SessionEndpoint: MountableSession {
     package var snapshot: SessionSnapshot {
         state.withLock { state in
             var snapshot = state.volume.snapshot
-            snapshot.checksNames = state.checksNames
             // A change without a caller may take effect at any moment.
             if state.volume.abandoned > 0 || state.volume.loss != nil || state.volume.lostView != nil { snapshot.acceptsBatches = false }
             (snapshot.hasStaged, snapshot.isRecovering) = (state.volume.hasStaged, state.isRecovering)
@@ -187,10 +181,6 @@ package final class SessionEndpoint: MountableSession {
     package var setAside: ConflictSummary? { state.withLock { $0.volume.setAside } }
 
     package func perform(_ operation: FileOperation, payload: ByteBuffer?) async throws(FileFailure) -> FileReply {
-        try await perform(operation, payload: payload, object: nil)
-    }
-
-    package func perform(_ operation: FileOperation, payload: ByteBuffer?, object: InodeID?) async throws(FileFailure) -> FileReply {
         do throws(FileFailure) {
             guard !isVolume else {
                 let reply = try await performOnVolume(operation, payload)
@@ -200,9 +190,9 @@ package final class SessionEndpoint: MountableSession {
                 return reply
             }
             state.withLock { $0.willSend(operation) }
-            let answer = try await insistently(operation, payload, object)
+            let answer = try await insistently(operation, payload)
             if case .write(let handle, _) = operation, isOverUnflushedLimit(handle) {
-                _ = try await insistently(.flush(handle: handle), nil, nil)
+                _ = try await insistently(.flush(handle: handle), nil)
             }
             return answer
         } catch {
@@ -217,7 +207,7 @@ package final class SessionEndpoint: MountableSession {
         }
     }
 
-    package func perform(_ operation: FileOperation, payload: ByteBuffer?, object: InodeID?, inView view: UInt64)
+    package func perform(_ operation: FileOperation, payload: ByteBuffer?, inView view: UInt64)
         async throws(FileFailure) -> FileReply
     {
         do throws(FileFailure) { return try await performOnVolume(operation, payload, inView: view) } catch {
@@ -232,12 +222,12 @@ package final class SessionEndpoint: MountableSession {
     /// Files whose close found no node in time. Their programs were told that what they had not flushed is not written.
     func closeWhatWasLeft() {
         for handle in state.withLock({ exchange(&$0.leftOpen, with: []) }) {
-            Task { _ = try? await perform(.close(handle: handle, abandon: true), payload: nil, object: nil) }
+            Task { _ = try? await perform(.close(handle: handle, abandon: true), payload: nil) }
         }
     }
 
     /// As often as it takes, or as the mount's options allow.
-    func insistently(_ operation: FileOperation, _ payload: ByteBuffer?, _ object: InodeID?) async throws(FileFailure) -> FileReply {
+    func insistently(_ operation: FileOperation, _ payload: ByteBuffer?) async throws(FileFailure) -> FileReply {
         let end = timeoutPolicy.end
         var pause = Duration.milliseconds(20)
         var (isUncertain, searches) = (false, 0)
@@ -251,17 +241,12 @@ package final class SessionEndpoint: MountableSession {
             let failure: FileFailure
             var used: HandleID?
             do throws(FileFailure) {
-                var applied: FileValue?
                 if let attempt = attempts.last, attempt.flush == nil {
-                    applied = try await result(of: attempt, operation, link, end)
-                    if applied == nil { endChanges(&attempts) }
-                    isUncertain = false
-                } else if isUncertain, !operation.mayBeRepeated {
-                    applied = try await settled(isVolume ? operation : operation.unwrapped, object, link, end)
-                }
-                if let applied {
-                    guard let value = note(operation, nil, applied, (nil, 0), link) else { continue }
-                    return Self.reply(value)
+                    if let applied = try await result(of: attempt, operation, link, end) {
+                        guard let value = note(operation, nil, applied, (nil, 0), link) else { continue }
+                        return Self.reply(value)
+                    }
+                    endChanges(&attempts)
                 }
                 let asked = try await translated(operation, link)
                 used = asked.operation.handle
@@ -277,7 +262,6 @@ package final class SessionEndpoint: MountableSession {
                     return (outcome, answer.data)
                 }
                 // The session that did it is no more.
-                isUncertain = true
                 continue
             } catch { failure = error }
             if case .close(let handle, _) = operation, failure.code == .badHandle, !failure.has(.sessionEnded) {
@@ -341,7 +325,7 @@ package final class SessionEndpoint: MountableSession {
             isUncertain = true
             if state.withLock({ $0.link.generation != link.generation || $0.isRecovering }) { return true }
             // Without the node's own answer, the request may still be applied after its repetition, unless a successor fences it.
-            let needsFence = failure.has(.unanswered) && !operation.changesNothing && state.withLock { $0.fencesPredecessors }
+            let needsFence = failure.failed(in: .post) && !operation.changesNothing && !isVolume
             if !needsFence, await isAlive(link) == .serves { return true }
             lose(link)
             return true

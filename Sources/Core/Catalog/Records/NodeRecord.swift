@@ -119,7 +119,7 @@ package struct NodeRecord: Hashable, Sendable, XDRCodable {
 }
 
 extension NodeRecord {
-    /// A zone is stored as the host of a reserved endpoint, for the same reason as `FeatureLevel.endpointKey`.
+    /// A zone is stored as the host of a reserved endpoint, as the feature level is.
     package static let zoneKey = "zone"
 
     /// The node's failure domain within its region, if it names one.

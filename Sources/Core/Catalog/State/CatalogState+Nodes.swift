@@ -19,6 +19,9 @@ extension CatalogState {
         return levels.min() ?? FeatureLevel.baseline
     }
 
+    /// The nodes that keep the cluster below `FeatureLevel.floor`, in the order of their ids.
+    package var nodesBelowFloor: [NodeRecord] { nodes.values.filter { $0.state != .removed && $0.featureLevel < .floor } }
+
     /// Refuses a node that could not apply the commands that the cluster already uses.
     func check(level: FeatureLevel, _ operation: String, _ name: String) throws(CatalogError) {
         guard level < featureLevel else { return }

@@ -29,7 +29,7 @@ package struct ClientStamp: Hashable, Sendable, XDRCodable {
     /// The index that the client's node had applied of this log when the client began its session.
     package let opened: UInt64
     /// The proposal's time evicts none of the `ClientTable.sparedSessions` most recent clients, so a step of the wall clock cannot make the
-    /// table forget proposals in flight. Requires feature level 7.
+    /// table forget proposals in flight. False only in entries from below feature level 7.
     package let sparesRecentClients: Bool
 
     /// Encodes `sparesRecentClients` in the word of the sequence.

@@ -46,11 +46,8 @@ package struct SWIMPacket: Hashable, Sendable, XDRCodable {
         self.updates = updates
     }
 
-    /// Packets of wire version 2 begin with 1, as they did before they told it.
-    private static func mark(of wire: UInt32) -> UInt32 { wire == 2 ? 1 : wire }
-
     package func encode(to writer: inout XDRWriter) {
-        writer.write(Self.mark(of: wire))
+        writer.write(wire)
         writer.write(sender)
         writer.write(run)
         writer.write(incarnation)
@@ -60,10 +57,8 @@ package struct SWIMPacket: Hashable, Sendable, XDRCodable {
     }
 
     package init(from reader: inout XDRReader) throws(XDRError) {
-        let mark = try reader.uint32()
-        guard let wire = Wire.versions.first(where: { Self.mark(of: $0) == mark }) else {
-            throw .badValue(what: "version of a gossip packet", value: UInt64(mark))
-        }
+        let wire = try reader.uint32()
+        guard Wire.versions.contains(wire) else { throw .badValue(what: "version of a gossip packet", value: UInt64(wire)) }
         let sender = try reader.value(NodeID.self)
         let run = try reader.uint64()
         let incarnation = try reader.incarnation()

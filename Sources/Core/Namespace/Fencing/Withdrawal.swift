@@ -28,7 +28,9 @@ extension NamespaceState {
             guard let recovered = history[unseen.version], !recovered.isSetAside, let previous = history[unseen.previous],
                 unseen.isOwn || footprint.hasChanged(from: previous.tree, to: recovered.tree)
             else { continue }
-            let work = Footprint(.between(base: previous.tree, staged: recovered.tree, version: previous.id))
+            // A footprint needs none of the hints that later forms add, and they would change the result of stored entries.
+            let work = Footprint(
+                .between(base: previous.tree, staged: recovered.tree, version: previous.id, form: .original) { !$0.isProvisional })
             guard !work.hasChanged(from: recovered.tree, to: state.tree), state.tree.revert(recovered.tree, to: previous.tree) else {
                 continue
             }

@@ -84,7 +84,6 @@ extension VolumeChanges {
     /// Replaces whole content by a patch for each file that nobody else has edited, where that is smaller.
     /// `latest` must be a tree of the volume, not of a session, whose edit counters name other states.
     package mutating func patchContent(against latest: NamespaceTree) {
-        guard form.isIncremental else { return }
         for index in inodes.indices {
             guard let content = inodes[index].content, content.extents.count >= Self.patchedExtentsMin, let base = inodes[index].base
             else { continue }

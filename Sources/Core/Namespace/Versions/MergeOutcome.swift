@@ -24,7 +24,7 @@ extension NamespaceState {
             var merge = try PathMerge(state: self, changes: changes, renames: renames, flags: flags, stamp: stamp)
             return try merge.run()
         }
-        var merge = try VolumeMerge(state: self, changes: changes, stamp: stamp)
+        var merge = try InodeMerge(state: self, changes: changes, stamp: stamp)
         return try merge.run()
     }
 }

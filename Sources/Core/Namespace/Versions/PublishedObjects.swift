@@ -95,12 +95,6 @@ package struct PublishedObjects: Sendable {
         return low < generations.count ? generations[low] : nil
     }
 
-    /// Whether the session's tree already has that directory of the volume, under either number.
-    private func sees(_ directory: InodeID, in tree: NamespaceTree) -> Bool {
-        directories.contains(directory.rawValue) || tree.inode(directory) != nil
-            || (directory.isStable && volumeID(InodeID(directory.rawValue | InodeID.provisionalBit)) == directory)
-    }
-
     /// The directory of the session's tree that stands for that one of the volume.
     private func holder(of directory: InodeID, in tree: NamespaceTree) -> InodeID? {
         var candidates = [directory, InodeID(directory.rawValue | InodeID.provisionalBit)]
@@ -112,58 +106,13 @@ package struct PublishedObjects: Sendable {
 
     /// The change set from `base` to `staged`, in the volume's numbers. `version` is the last one that the session published or loaded;
     /// `latest` is the newest tree that this node has.
-    package func changes(
-        base: NamespaceTree, staged: NamespaceTree, version: VersionID, latest: NamespaceTree, form: VolumeChanges.Form = .original
-    ) -> VolumeChanges {
-        var changes = VolumeChanges.between(base: base, staged: staged, version: version, form: form) { !volumeID($0).isProvisional }
-        if form == .byPath {
-            changes.describeChangedFiles(base: base, staged: staged, latest: latest) {
-                latest.inode(volumeID($0))?.editID == volumeEdit($0, $1)
-            }
-            changes.renumber(id: volumeID, edit: volumeEdit)
-            return changes
+    package func changes(base: NamespaceTree, staged: NamespaceTree, version: VersionID, latest: NamespaceTree) -> VolumeChanges {
+        var changes = VolumeChanges.between(base: base, staged: staged, version: version, form: .byPath) { !volumeID($0).isProvisional }
+        changes.describeChangedFiles(base: base, staged: staged, latest: latest) {
+            latest.inode(volumeID($0))?.editID == volumeEdit($0, $1)
         }
-        // The merge restores a file that others have deleted from `version`, which may lack it too: send its content along.
-        for index in changes.inodes.indices {
-            let change = changes.inodes[index]
-            guard change.base != nil, latest.inode(volumeID(change.id)) == nil else { continue }
-            changes.inodes[index].xattrs = staged.xattrs(of: change.id)
-            if change.inode.type == .file || change.inode.type == .symlink {
-                changes.inodes[index].content = staged.content(of: change.id, change.inode)
-            }
-        }
-        // Likewise a renamed directory, which is otherwise described by its entry alone.
-        let described = Set(changes.inodes.lazy.filter(\.inode.isDirectory).map(\.id))
-        for entry in changes.entries {
-            guard let id = entry.new?.inode, entry.new?.type == .directory, !described.contains(id), let inode = staged.inode(id),
-                inode.isDirectory,
-                latest.inode(locate(id, base: base, latest: latest)) == nil
-            else { continue }
-            let unedited = InodeChange.Fingerprint(editID: inode.editID, links: inode.links)
-            changes.inodes.append(InodeChange(id: id, inode: inode, base: unedited, names: [], content: nil, xattrs: staged.xattrs(of: id)))
-        }
-        changes.renumber(id: { locate($0, base: base, latest: latest) }, edit: volumeEdit)
+        changes.renumber(id: volumeID, edit: volumeEdit)
         return changes
-    }
-
-    /// The volume's number of an object. A directory that others have deleted and created again is found by its path, because the
-    /// session's earlier commits put its files there.
-    private func locate(_ id: InodeID, base: NamespaceTree, latest: NamespaceTree) -> InodeID {
-        let number = volumeID(id)
-        guard !number.isProvisional, latest.inode(number) == nil else { return number }
-        var names: [[UInt8]] = []
-        var ancestor = id
-        while latest.inode(volumeID(ancestor)) == nil {
-            guard base.inode(ancestor)?.isDirectory == true, let name = base.names(of: ancestor).first else { return number }
-            names.append(name.name)
-            ancestor = name.directory
-        }
-        var found = volumeID(ancestor)
-        for name in names.reversed() {
-            guard let entry = latest.entry(found, name), entry.type == .directory, !sees(entry.inode, in: base) else { return number }
-            found = entry.inode
-        }
-        return found
     }
 
     /// Records that the difference from `base` to `published` became `commit`, whose tree is `result`.
@@ -242,33 +191,6 @@ package struct PublishedObjects: Sendable {
         let isImplied = keepsNumber && generation(of: update.sessionEdit)?.volumeEdit == update.object.edit
         objects[update.id.rawValue] = isImplied ? nil : update.object
         if isNewDirectory, !keepsNumber { directories.insert(update.object.id.rawValue) }
-    }
-}
-
-extension NamespaceState {
-    /// Rebuilds the tree of a session that loaded `snapshot` and then published the versions `own`, without what others committed in
-    /// between. It has the volume's inode numbers. Throws if a version that this needs is no longer kept.
-    package func tree(at snapshot: VersionID, adding own: [VersionID]) throws(NamespaceError) -> NamespaceTree {
-        var view = session(on: try tree(at: snapshot))
-        for version in own {
-            let previous = VersionID(max(1, version.rawValue) - 1)
-            var changes = VolumeChanges.between(base: try tree(at: previous), staged: try tree(at: version), version: previous)
-            // Presented as edits of deleted files, new files are restored by the merge under their own numbers.
-            for index in changes.inodes.indices where changes.inodes[index].base == nil {
-                changes.inodes[index].base = .init(editID: changes.inodes[index].inode.editID &- 1, links: 0)
-            }
-            let changed = changes.inodes.map(\.inode) + changes.directories.map(\.inode)
-            guard let newest = changed.max(by: { $0.changeID < $1.changeID }) else { continue }
-            view = try view.merging(changes, Stamp(time: newest.changed, change: newest.changeID)).state
-            // The merge has stamped them, but the session saw the change times that its commit kept.
-            for change in changes.inodes where !change.inode.isDirectory {
-                guard var inode = view.tree.inode(change.id), inode.size == change.inode.size, inode.modified == change.inode.modified
-                else { continue }
-                inode.changed = change.inode.changed
-                view.tree.set(inode, for: change.id)
-            }
-        }
-        return view.tree
     }
 }
 

@@ -9,8 +9,6 @@ package struct Restaging: Sendable {
     package var session: NamespaceState
     /// From the old session's numbers to those of the new one.
     package var renumbering: [VolumeCommit.Renumbering]
-    /// Where others had changed the same since: they lose, as at a commit.
-    package var conflicts: [ConflictRecord]
 }
 
 extension NamespaceState {
@@ -23,7 +21,7 @@ extension NamespaceState {
     /// for the work of another.
     package func restaging(
         _ staged: NamespaceState, since published: NamespaceTree, base: NamespaceTree, commit: [VolumeCommit.Renumbering],
-        byPath: Bool = false, context: CommandContext
+        context: CommandContext
     ) throws(NamespaceError) -> Restaging {
         var real: [UInt64: InodeID] = [:]
         var taken: [UInt64: Bool] = [:]
@@ -38,7 +36,7 @@ extension NamespaceState {
                     hint: "commit again: what others have is kept as conflicts")
             }
         }
-        var rest = VolumeChanges.between(base: published, staged: staged.tree, version: version, form: byPath ? .byPath : .original) {
+        var rest = VolumeChanges.between(base: published, staged: staged.tree, version: version, form: .byPath) {
             !$0.isProvisional || real[$0.rawValue] != nil
         }
         let fingerprints = Fingerprints(published: published, base: base, now: tree, real: real)
@@ -46,25 +44,13 @@ extension NamespaceState {
         var fresh = session()
         // Numbers of the old session are never given to something else in the new one.
         fresh.nextInode = max(fresh.nextInode, staged.nextInode)
-        if byPath {
-            let stamp = fresh.stamp(context)
-            let outcome = try fresh.merging(rest, stamp)
-            // Only a commit can list a conflict and keep what loses.
-            guard outcome.conflicts.isEmpty, outcome.overlaps.isEmpty else {
-                throw NamespaceError(.conflict, object: "session", cause: "others have changed what it has staged", hint: "commit again")
-            }
-            return Restaging(session: outcome.state, renumbering: commit + outcome.renumbering, conflicts: [])
-        }
-        let revived = rest.revive(from: staged.tree, fingerprints, next: &fresh.nextInode)
-        guard !rest.isEmpty else { return Restaging(session: fresh, renumbering: commit + revived, conflicts: []) }
         let stamp = fresh.stamp(context)
-        var merge = try VolumeMerge(state: fresh, changes: rest, stamp: stamp)
-        merge.keepsLinks = true
-        let outcome = try merge.run()
-        var final: [UInt64: InodeID] = [:]
-        for entry in outcome.renumbering { final[entry.provisional.rawValue] = entry.real }
-        let removed = revived.map { VolumeCommit.Renumbering(provisional: $0.provisional, real: final[$0.real.rawValue] ?? $0.real) }
-        return Restaging(session: merge.state, renumbering: commit + removed + outcome.renumbering, conflicts: outcome.conflicts)
+        let outcome = try fresh.merging(rest, stamp)
+        // Only a commit can list a conflict and keep what loses.
+        guard outcome.conflicts.isEmpty, outcome.overlaps.isEmpty else {
+            throw NamespaceError(.conflict, object: "session", cause: "others have changed what it has staged", hint: "commit again")
+        }
+        return Restaging(session: outcome.state, renumbering: commit + outcome.renumbering)
     }
 }
 

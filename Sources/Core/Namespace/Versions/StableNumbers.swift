@@ -28,14 +28,6 @@ extension NamespaceState {
     }
 }
 
-extension VolumeChanges {
-    /// Whether the changes refer to an object of the volume that has a stable number. The original form cannot.
-    package var refersToStableNumbers: Bool {
-        inodes.contains { $0.id.isStable } || directories.contains { $0.id.isStable }
-            || entries.contains { $0.name.directory.isStable || $0.new?.inode.isStable == true }
-    }
-}
-
 extension NamespaceState {
     /// The volume's number for a new object of a session.
     mutating func allocateNumber(for provisional: InodeID, in index: ChangeIndex) -> InodeID {

@@ -3,13 +3,14 @@ package import Primitives
 extension VolumeChanges {
     /// What turned `base` (the tree of version `version`) into `staged`. Costs what changed, and the
     /// whole content of each file whose content changed.
-    package static func between(base: NamespaceTree, staged: NamespaceTree, version: VersionID, form: Form = .original) -> VolumeChanges {
-        between(base: base, staged: staged, version: version, form: form) { !$0.isProvisional }
+    package static func between(base: NamespaceTree, staged: NamespaceTree, version: VersionID) -> VolumeChanges {
+        between(base: base, staged: staged, version: version, form: .byPath) { !$0.isProvisional }
     }
 
-    /// `isPublished` says which directories the volume has, or is about to have under another number.
+    /// `isPublished` says which directories the volume has, or is about to have under another number. Only the replay of an
+    /// old log entry passes a `form` other than `byPath`.
     static func between(
-        base: NamespaceTree, staged: NamespaceTree, version: VersionID, form: Form = .original, isPublished: (InodeID) -> Bool
+        base: NamespaceTree, staged: NamespaceTree, version: VersionID, form: Form, isPublished: (InodeID) -> Bool
     ) -> VolumeChanges {
         var builder = ChangeBuilder(base: base, staged: staged, separates: form.separates)
         for difference in staged.records.differences(from: base.records) { builder.take(difference) }
@@ -29,6 +30,14 @@ extension VolumeChanges {
         changes.directories = builder.hints(isPublished, including: others)
         if form.isIncremental { changes.times = builder.times }
         return changes
+    }
+
+    /// A deliberate fault for the checkers: files whose attributes alone have changed count as rewritten.
+    package mutating func includeUnchangedContent(of staged: NamespaceTree) {
+        for (index, change) in inodes.enumerated() where change.inode.type == .file && change.unchanged.contains(.content) {
+            inodes[index].content = staged.content(of: change.id, change.inode)
+            inodes[index].unchanged.remove(.content)
+        }
     }
 }
 

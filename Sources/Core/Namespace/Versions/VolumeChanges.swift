@@ -7,21 +7,22 @@ package import Primitives
 /// and that target's `editID`, an inode its `editID`. Files carry their whole content where it
 /// changed, or a `ExtentPatch`. New inodes have the provisional ids that the session gave them.
 package struct VolumeChanges: Hashable, Sendable {
-    /// The encoding, and the rules by which the changes are merged. The raw values are wire numbers.
+    /// The encoding, and the rules by which the changes are merged. The raw values are wire numbers. Commits use `byPath`. The others
+    /// are in the logs of earlier releases, and `InodeMerge` replays them.
     package enum Form: UInt32, Sendable, CaseIterable {
         case original = 1
-        /// May carry `patches` and `times`. New objects keep their stable numbers and change times. Requires feature level 6.
+        /// May carry `patches` and `times`. New objects keep their stable numbers and change times.
         case incremental = 2
         /// As `incremental`. With `ifUnchanged`, every name that the changes remove or replace must still refer to what it did in the base,
-        /// so only one of two removals succeeds. Requires feature level 7.
+        /// so only one of two removals succeeds.
         case conditional = 3
-        /// As the last two, and a rename leaves the hard links that another commit has added. They require feature level 13.
+        /// As the last two, and a rename leaves the hard links that another commit has added.
         case keepingLinks = 4
         case conditionalKeepingLinks = 5
-        /// As the last two, with `InodeChange.unchanged`. A directory that loses its name keeps its files. They require feature level 16.
+        /// As the last two, with `InodeChange.unchanged`. A directory that loses its name keeps its files.
         case separating = 6
         case conditionalSeparating = 7
-        /// Merged by `PathMerge`, with `origins` and `equivalents`. It needs no conditional variant. Requires feature level 20.
+        /// Merged by `PathMerge`, with `origins` and `equivalents`. It needs no conditional variant.
         case byPath = 8
 
         package var isIncremental: Bool { self != .original }
@@ -30,7 +31,7 @@ package struct VolumeChanges: Hashable, Sendable {
         var separates: Bool { self == .separating || self == .conditionalSeparating || self == .byPath }
     }
 
-    package var form = Form.original
+    package var form = Form.byPath
     /// The version that the session began with.
     package var base: VersionID
     /// Ordered by directory, then as directories are listed.

@@ -139,14 +139,9 @@ struct CallTable {
         }
     }
 
-    /// Resends the calls that wait for `peer`. Pass `withTransfers` only if the peer merges a duplicate transfer with the original.
-    mutating func resend(to peer: NodeID, withTransfers: Bool) {
-        for (id, call) in pending where call.destination == peer {
-            switch call.body {
-            case .bring, .content: if withTransfers { unsent.append(id) }
-            case .propose, .compound, .awaitApplied, .clone, .digest, .verdict: unsent.append(id)
-            }
-        }
+    /// Resends the calls that wait for `peer`, which merges a duplicate transfer with the original.
+    mutating func resend(to peer: NodeID) {
+        for (id, call) in pending where call.destination == peer { unsent.append(id) }
     }
 
     /// Handles the answer that `node` is not the leader. Returns true if the call is to be sent again at once.

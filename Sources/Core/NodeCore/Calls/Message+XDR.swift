@@ -4,30 +4,7 @@ import FileServer
 package import Primitives
 
 extension Message {
-    /// The newest version of this encoding that is spoken, and the first that has calls which ask where the time went. Peers of
-    /// version 2 are spoken to as before.
     package static let wireVersion = Wire.versions.upperBound
-    static let tellingVersion: UInt32 = 3
-    /// Programs that speak it read results that tell when an object was made.
-    static let birthVersion: UInt32 = 4
-    /// Programs that speak it know the share reservations of NFS clients, and delegations of those of 4.0.
-    static let sharingVersion: UInt32 = 4
-    /// The first version with calls that expire.
-    package static let expiryVersion: UInt32 = 6
-    static let relayVersion: UInt32 = 7
-
-    /// The first version of the wire that has it: older programs can not read it.
-    package var firstVersion: UInt32 {
-        switch self {
-        case .answer(_, .compound(let results)) where results.contains(where: \.tellsBirth),
-            .tellingAnswer(_, .compound(let results), _) where results.contains(where: \.tellsBirth):
-            Self.birthVersion
-        case .expiringCall, .answer(_, .expired): Self.expiryVersion
-        case .relayed: Self.relayVersion
-        case .raft, .call, .answer: 2
-        case .tellingCall, .tellingAnswer: Self.tellingVersion
-        }
-    }
 }
 
 extension Message: XDRCodable {
@@ -135,7 +112,7 @@ extension Call: XDRCodable {
             writer.write(group)
             writer.write(index)
             writer.write(digest)
-        case .seed(let group, let digest):
+        case .image(let group, let digest):
             writer.write(UInt32(12))
             writer.write(group)
             writer.write(digest)
@@ -159,7 +136,7 @@ extension Call: XDRCodable {
         case 9: self = .content(try reader.value(), try reader.value())
         case 10: self = .digest(try reader.value(), index: try reader.uint64())
         case 11: self = .verdict(try reader.value(), index: try reader.uint64(), try reader.value())
-        case 12: self = .seed(try reader.value(), try reader.value())
+        case 12: self = .image(try reader.value(), try reader.value())
         case let other: throw .badValue(what: "call", value: UInt64(other))
         }
     }

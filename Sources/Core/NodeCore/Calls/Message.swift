@@ -50,12 +50,12 @@ package enum Call: Sendable {
     /// Answered when this node holds all of these chunks of the group's file system: it fetches what it has not.
     case bring(GroupID, [ChunkReference])
     case content(GroupID, ContentRequest)
-    /// Answered with the digest of the replica's state when it has applied exactly `index`. Requires `FeatureLevel.replicaChecks`.
+    /// Answered with the digest of the replica's state when it has applied exactly `index`.
     case digest(GroupID, index: UInt64)
     /// The group's digest at `index`. A replica that has answered with another one halts.
     case verdict(GroupID, index: UInt64, Digest)
-    /// Requests the seed with this digest; not answered. Requires `FeatureLevel.storedPages`.
-    case seed(GroupID, Digest)
+    /// Requests the image with this digest; not answered.
+    case image(GroupID, Digest)
 }
 
 /// Sessions of one group that a client node vouches for.
@@ -84,4 +84,15 @@ package enum Answer: Sendable {
     /// The call arrived after its expiry. Carries the receiver's time, because the clocks may differ.
     case expired(WallTime)
     case failed(FileFailure)
+
+    /// See `FileFailure.encodingReason`. A compound ends at its first failure.
+    func encodingReasons(_ encodes: Bool) -> Answer {
+        switch self {
+        case .failed(let failure): return .failed(failure.encodingReason(encodes))
+        case .compound(let results):
+            guard case .failed(let failure)? = results.last else { return self }
+            return .compound(results.dropLast() + [.failed(failure.encodingReason(encodes))])
+        default: return self
+        }
+    }
 }

@@ -18,8 +18,8 @@ struct Proposers {
     mutating func forgetClient(of group: GroupID) { byGroup[group] = nil }
 
     /// Requires a client for `group`.
-    mutating func makeStamp(_ group: GroupID, at time: WallTime, sparesRecentClients: Bool) -> ClientStamp {
-        byGroup.update(group) { $0.begin(at: time, sparesRecentClients: sparesRecentClients) }!
+    mutating func makeStamp(_ group: GroupID, at time: WallTime) -> ClientStamp {
+        byGroup.update(group) { $0.begin(at: time) }!
     }
 
     func hasRoom(for stamps: UInt32, in group: GroupID) -> Bool { byGroup.with(group) { $0.room >= UInt64(stamps) } ?? true }
@@ -63,11 +63,11 @@ struct Proposer {
     }
 
     /// A stamp for one more proposal; `end` it when its result is here.
-    mutating func begin(at time: WallTime, sparesRecentClients: Bool = false) -> ClientStamp {
+    mutating func begin(at time: WallTime) -> ClientStamp {
         lastUse = time
         let acknowledged = isKnown ? (outstanding.first?.key ?? next) - 1 : 0
         let stamp = ClientStamp(
-            client: client, sequence: next, acknowledged: acknowledged, opened: opened, sparesRecentClients: sparesRecentClients)
+            client: client, sequence: next, acknowledged: acknowledged, opened: opened, sparesRecentClients: true)
         outstanding[next] = true
         next += 1
         return stamp

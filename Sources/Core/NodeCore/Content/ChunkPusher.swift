@@ -6,7 +6,7 @@ import Primitives
 /// Copies new chunks to the nodes that placement chooses, and wakes the steps that wait for the copies.
 ///
 /// If the first push to a region fails or gossip suspects its target, the other targets get their copies directly. Retries alternate
-/// between push and relay. For network file systems, and below feature level 10, every copy is pushed directly.
+/// between push and relay. For network file systems, every copy is pushed directly.
 struct ChunkPusher {
     private let localNode: NodeID
     private let region: RegionID

@@ -262,7 +262,7 @@ extension ContentMover {
         let arrived = wanted.filter { !nowhere.contains($0.id) }
         guard !arrived.isEmpty else { return }
         var kept = try node.step(Step(.read, 1), &progress) { node, token in node.deferred.append(.chunks(.claim(arrived, token))) }
-        if case .missing(let cached) = kept, node.supports(.spreadContent) {
+        if case .missing(let cached) = kept {
             // The fetch may have joined a reader's, which only fills the cache.
             try fetch(arrived.filter { cached.contains($0.id) }, of: group, number: 0, attempt: 1, isBackground: true, &node, &progress)
             kept = try node.step(Step(.read, 2), &progress) { node, token in node.deferred.append(.chunks(.claim(arrived, token))) }
@@ -357,10 +357,12 @@ extension OperationCost {
 extension FileFailure {
     init(_ failure: FetchFailure, isFinal: Bool = false) {
         let hint =
-            failure.cause == .busy ? "try again" : isFinal ? Wording.noIntactCopy : "restart the nodes that store it, or run `atoll check`"
+            failure.cause == .busy
+            ? "try again" : isFinal ? ReleasedText.noIntactCopy : "restart the nodes that store it, or run `atoll check`"
         self.init(
             failure.cause == .busy ? .overloaded : .unavailable, operation: "read",
-            object: failure.chunk.map { "chunk \($0.hex)" } ?? "content", cause: failure.words, hint: hint)
+            object: failure.chunk.map { "chunk \($0.hex)" } ?? "content", cause: failure.words, hint: hint,
+            reason: isFinal && failure.cause != .busy ? .noIntactCopy : nil)
     }
 }
 

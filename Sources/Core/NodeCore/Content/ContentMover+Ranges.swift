@@ -34,7 +34,7 @@ extension ContentMover {
     /// Adds the holders and the timeout. Returns nil unless each missing chunk has a holder.
     private func plan(_ read: RangeRead, missing: [ChunkID], of group: GroupID, attempt: Int, _ node: NodeServices) -> RangeRead? {
         let region: RegionID = node.settings.region
-        guard node.supports(.rangeReads), node.isSpread(group), node.scope(of: group).mayHold(region) else { return nil }
+        guard node.isSpread(group), node.scope(of: group).mayHold(region) else { return nil }
         let table = node.regionTable(from: region)
         let found: ChunkPlacement? = node.withRecord(of: group) { ChunkPlacement(plan: $0.plan, policy: $0.policy, table: table) }
         guard let placement = found else { return nil }

@@ -1,6 +1,6 @@
 package import Primitives
 
-/// A call about the chunks of a volume. It requires `FeatureLevel.spreadContent`.
+/// A call about the chunks of a volume.
 package enum ContentRequest: Sendable {
     package static let chunkLimit = 16_384
 
@@ -13,11 +13,11 @@ package enum ContentRequest: Sendable {
         case read
         /// The same, but no reader waits.
         case prefetch
-        /// As `confirm`, after reading each chunk from the disk. It requires `FeatureLevel.verifiedCopies`.
+        /// As `confirm`, after reading each chunk from the disk.
         case verify
         /// As `move`, and a stored copy counts only after it was read. It requires the same level, and serves both kinds of file system.
         case verifiedMove
-        /// As `confirm`, but changes nothing. It requires `FeatureLevel.contentSurveys`, and serves both kinds of file system.
+        /// As `confirm`, but changes nothing. It serves both kinds of file system.
         case audit
         /// As `audit`, and a copy in the read cache counts too.
         case probe

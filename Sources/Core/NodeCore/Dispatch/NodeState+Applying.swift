@@ -8,20 +8,20 @@ import Primitives
 // votes, appends and serves its applied state, and whatever needs the entry waits for its index.
 extension NodeState {
     private mutating func beginApplying(_ entry: RaftEntry, to id: GroupID, following: [RaftEntry]) {
-        guard let (machine, seeds) = node.groups.with(id, { ($0.boxedMachine, $0.seeds.durable) }) else { return }
+        guard let (machine, images) = node.groups.with(id, { ($0.boxedMachine, $0.images.durable) }) else { return }
         let token = node.requests.makeToken()
         let wanted = node.targets(of: id)
         node.groups.beginApplying(PendingEntry(token: token, entry: entry, following: following), to: id)
-        node.emit(.job(token) { .applied(id, AppliedEntry(entry, on: machine.value, seeds: seeds, targets: wanted)) })
+        node.emit(.job(token) { .applied(id, AppliedEntry(entry, on: machine.value, images: images, targets: wanted)) })
     }
 
     private mutating func beginRehearsing(_ entries: [RaftEntry], for id: GroupID) {
-        guard let (machine, seeds, size) = node.groups.with(id, { ($0.boxedMachine, $0.seeds.durable, $0.records) }) else { return }
+        guard let (machine, images, size) = node.groups.with(id, { ($0.boxedMachine, $0.images.durable, $0.records) }) else { return }
         let (token, records) = (node.requests.makeToken(), node.jobRecords(inTreeOf: size))
         node.groups.beginApplying(PendingEntry(token: token, entry: entries[0], following: Array(entries.dropFirst())), to: id)
         node.emit(
             .job(token) {
-                machine.value.rehearse(entries, seeds: seeds, records: records)
+                machine.value.rehearse(entries, images: images, records: records)
                 return .rehearsed(id)
             })
     }
@@ -51,7 +51,7 @@ extension NodeState {
                 fileLeader.keepRemovedFiles(in: id, before: old.census, after: new)
             }
             // A clone adopts only its first chunks.
-            if SeedName(in: entry.payload) != nil { maintenance.expedite(node) }
+            if CloneImageName(in: entry.payload) != nil { maintenance.expedite(node) }
             node.discard(before)
         }
         guard conclude(entry, of: id, applied.outcome) else { return }
@@ -200,7 +200,7 @@ extension NodeState {
             if ok {
                 node.counters.snapshotsSaved += 1
                 driveRaft(.group(id, .compact(metadata)))
-                SeedExchange.dropUnneededSeeds(of: id, &node)
+                CloneImageExchange.dropUnneededImages(of: id, &node)
                 if node.hasDuePages(id) { saveSnapshotIfDue(id) }
             }
         case .snapshotReceived(let id, let metadata, let machine):

@@ -79,7 +79,8 @@ extension NodeState {
         case .collected: expiry.endCollection(now: node.now)
         case .decayed:
             maintenance.receive(report, &node)
-            if let facts = node.swim.member(node.settings.id)?.facts, surveyor.noteCorruption(node) { publish(facts) }
+            surveyor.noteCorruption(node)
+            if let facts = node.swim.member(node.settings.id)?.facts { publish(facts) }
         case .adopted(let peer):
             if maintenance.packsAdopted(of: peer, &node), peer == node.settings.id, let facts = node.swim.member(peer)?.facts {
                 publish(facts)

@@ -35,14 +35,15 @@ extension NodeState {
 
     mutating func beginCatalogChange(_ request: RequestID, _ asked: CatalogCommand, deadline: Instant) {
         let operation = asked.action.operation
+        let removesNode = if case .removeNode = asked.action { true } else { false }
         let refusal =
-            node.tooManyProposals(.catalog, operation, "catalog") ?? node.refuseUnsupported(asked.action)
+            node.tooManyProposals(.catalog, operation, "catalog") ?? (removesNode ? nil : node.refusalBelowFloor(operation))
             ?? node.halt(of: .catalog)?.failure(operation: operation, object: "catalog", node: node.settings.id)
         if let refusal { return node.emit(.reply(request, .failed(refusal))) }
         var command = asked
         command.at = node.wallTime
         if case .trashFilesystem(let id, _) = asked.action {
-            let seconds = node.supports(.trash) ? node.settings.upkeep.trashSeconds : 0
+            let seconds = node.settings.upkeep.trashSeconds
             command.action = seconds > 0 ? .trashFilesystem(id, seconds: seconds) : .deleteFilesystem(.id(id), allowMissing: false)
         }
         // A heartbeat is idempotent. With a stamp it would fail whenever a wall-clock step expires this node's client session.
@@ -59,14 +60,14 @@ extension NodeState {
         var isWhole = isWhole || touches.isOverfull
         let state = node.catalog
         if isWhole || touches.hasNodes {
-            let wasUnbound = node.isUnbound
+            let (wasUnbound, wasBelowFloor) = (node.isUnbound, node.isBelowFloor)
             node.copyNodes(of: state)
-            if wasUnbound, !node.isUnbound { isWhole = true }
+            if wasUnbound && !node.isUnbound || wasBelowFloor && !node.isBelowFloor { isWhole = true }
             admission.bindDirectory(&node)
+            if node.isBelowFloor { return }
             maintenance.keepLastCopies(&node)
-            // The feature level may have risen, and an idle group would keep its snapshot without pages.
-            for id in node.groups.keys(where: { $0.records >= node.pagedChangeRecords }) { saveSnapshotIfDue(id) }
         }
+        if node.isBelowFloor { return }
         if isWhole || touches.hasNodes || !touches.groups.isEmpty { mover.wakeOutdatedPlacements(&node) }
         if isWhole {
             for (_, record) in state.filesystems { follow(record) }
@@ -90,7 +91,7 @@ extension NodeState {
     mutating func startLoadedGroups(_ restored: Restored) {
         node.groups.restore(restored)
         let ids = restored.groups.map { $0.0 }
-        if node.knowsCluster, !node.isRebuildingCatalog, node.halt(of: .catalog)?.hasDiverged != true {
+        if node.knowsCluster, !node.isBelowFloor, !node.isRebuildingCatalog, node.halt(of: .catalog)?.hasDiverged != true {
             for id in ids { if let record = node.catalog.filesystem(of: id) { follow(record) } }
             removeDeletedGroups(among: ids, node.catalog)
         }
@@ -100,8 +101,7 @@ extension NodeState {
     /// For a node without a replica: whether it is one of the group's first voters, and was down until the plan had changed. Only such a
     /// node can be a voter without ever having stored an entry. Tombstones distinguish it from a node that has deleted its replica.
     private func hasMissedFounding(_ record: FilesystemRecord) -> Bool {
-        record.settledPlan <= 1 && record.foundingPlan.isVoter(node.settings.id) && node.supports(.tombstones)
-            && !node.groups.tombstones.contains(record.group)
+        record.settledPlan <= 1 && record.foundingPlan.isVoter(node.settings.id) && !node.groups.tombstones.contains(record.group)
     }
 
     /// Starts, removes or updates this node's replica of one file system.

@@ -39,7 +39,7 @@ extension NodeState {
             case .confirmation(let relay): if node.routes.confirm(relay, to: origin, now: node.now) { relaysChanged(to: origin) }
             case .rerouted: node.resendCalls(to: origin)
             }
-        } else if !isHere, origin == from, node.speaks(Message.relayVersion, with: relayed.target) {
+        } else if !isHere, origin == from {
             node.emit(.send(to: relayed.target, relayed.lane, .relayed(relayed), attachment: attachment?.buffer))
         }
         if let attachment { node.emit(.dropBuffer(attachment.buffer)) }

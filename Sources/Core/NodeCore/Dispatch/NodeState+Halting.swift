@@ -24,10 +24,9 @@ extension NodeState {
         haltDivergedReplica(id, at: index)
     }
 
-    /// Below `FeatureLevel.tombstones` the halt cannot be recorded, and lasts only until a restart.
     mutating func haltDivergedReplica(_ id: GroupID, at index: UInt64) {
         guard node.groups.raft.contains(id) else { return }
-        if node.supports(.tombstones) { driveRaft(.group(id, .diverged(index: index))) }
+        driveRaft(.group(id, .diverged(index: index)))
         haltReplica(GroupHalt(group: id, index: index, cause: .diverged))
     }
 
@@ -35,10 +34,6 @@ extension NodeState {
         let object = id == .catalog ? "the catalog" : "group \(id.rawValue)"
         guard node.halt(of: id)?.hasDiverged == true else {
             return FileFailure(.conflict, operation: "rebuild", object: object, cause: "this node has no diverged replica of it")
-        }
-        // After a restart, a diverged catalog is not applied, and its level is unknown.
-        guard node.supports(.tombstones) || node.groups[id]?.isHaltRecorded == true else {
-            return node.unsupported(.tombstones, operation: "rebuild", object: object)
         }
         return id == .catalog ? nil : node.halt(of: .catalog)?.failure(operation: "rebuild", object: object, node: node.settings.id)
     }

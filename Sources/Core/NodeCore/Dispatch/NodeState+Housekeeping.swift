@@ -5,6 +5,7 @@ import Primitives
 // The periodic work of all parts.
 extension NodeState {
     mutating func beginRoundIfDue() {
+        guard !node.isBelowFloor else { return }
         if let limit = maintenance.beginRoundIfDue(node) { begin(.background(.confirmReplicas), deadline: node.now + limit) }
     }
 
@@ -28,6 +29,7 @@ extension NodeState {
         checkMembership()
         superviseFaults()
         admission.bindDirectory(&node)
+        if node.isBelowFloor { return }
         rebalancer.followWriters(&node)
         rebalancer.planMoves(&node)
         // A halted catalog has outdated plans, which must not change any group's membership.

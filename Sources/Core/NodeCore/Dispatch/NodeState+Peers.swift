@@ -122,7 +122,7 @@ extension NodeState {
         case .raft(var batch):
             if !node.groups.departing.isEmpty { batch.items.removeAll { node.groups.departing.contains($0.group) } }
             if batch.items.contains(where: asksForForgottenVote) { batch.items.removeAll(where: asksForForgottenVote) }
-            SeedExchange.withholdEntriesWithoutSeed(in: &batch, from: from, &node)
+            CloneImageExchange.withholdEntriesWithoutImage(in: &batch, from: from, &node)
             driveRaft(.batch(from: from, batch))
         case .answer(let id, let answer): node.received(answer, to: id, from: from, attachment: attachment)
         case .tellingAnswer(let id, let answer, let parts): node.received(answer, to: id, from: from, attachment: attachment, timing: parts)
@@ -145,7 +145,7 @@ extension NodeState {
             fileLeader.renewSessions(leases, of: from, node)
             node.answer(id, to: from, .done)
         case .progress(let reports): ProgressReporter.receive(reports, from: from, &node)
-        case .seed(let group, let digest): SeedExchange.serve(digest, of: group, to: from, &node)
+        case .image(let group, let digest): CloneImageExchange.serve(digest, of: group, to: from, &node)
         case .verdict(let group, let index, let digest):
             acceptVerdict(digest, at: index, of: group)
             node.answer(id, to: from, .done)
@@ -160,7 +160,7 @@ extension NodeState {
         case .digest(let group, _), .verdict(let group, _, _): group
         case .compound(let compound, _): node.group(of: compound.filesystem)
         case .clone(let order): node.group(of: order.source)
-        case .renew, .progress, .seed: nil
+        case .renew, .progress, .image: nil
         }
     }
 

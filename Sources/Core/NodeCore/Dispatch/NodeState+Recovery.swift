@@ -32,8 +32,8 @@ extension NodeState {
         case .rebuild(let group, let order):
             let isClone = node.withRecord(of: group) { $0.options.origin != nil }
             guard isClone != nil || group == .catalog else { return }
-            let (time, skipsClaims) = (node.wallTime, node.supports(.claimGaps))
-            let command = isClone.map { FilesCommand(stamp: nil, at: time, body: .rebuilt(isClone: $0, skipsClaims: skipsClaims)).xdrBytes }
+            let time = node.wallTime
+            let command = isClone.map { FilesCommand(stamp: nil, at: time, body: .rebuilt(isClone: $0, skipsClaims: true)).xdrBytes }
             driveRaft(.group(group, .rebuild(order, command: command)))
         }
     }

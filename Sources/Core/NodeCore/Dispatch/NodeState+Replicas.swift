@@ -64,7 +64,7 @@ extension NodeState {
     /// Deletes a replica whose file system lives on elsewhere.
     mutating func removeMovedGroup(_ id: GroupID) {
         let tombstone = node.groups.prepareRemoval(id)
-        let keepsTombstone = node.supports(.tombstones) && node.settings.raft.mutant != .returningReplicaForgets
+        let keepsTombstone = node.settings.raft.mutant != .returningReplicaForgets
         removeGroup(id, leaving: keepsTombstone ? tombstone : nil)
     }
 
@@ -140,7 +140,7 @@ extension NodeState {
         // The first term is the group's creation.
         if role == .leader, !wasLeader, term > 1 {
             node.recordElection(in: id)
-            checker.request(id, node)
+            checker.request(id)
         }
         guard let leader else { return }
         ReplicaFreshness.endReplayIfCaughtUp(id, &node)

@@ -56,7 +56,9 @@ extension NodeState {
 
     private mutating func execute(_ kind: RequestKind, _ progress: inout RequestProgress) throws(Interrupt) -> RequestOutcome {
         switch kind {
-        case .open(_, let filesystem, let options): return .session(try performOpen(filesystem, options, &progress))
+        case .open(_, let filesystem, let options):
+            if let refusal = node.refusalBelowFloor(kind.name) { throw .failure(refusal) }
+            return .session(try performOpen(filesystem, options, &progress))
         case .operation(_, let session, let operation, let payload):
             return .value(try performOperation(operation, session: session, payload: payload, &progress))
         case .catalog(_, let envelope, let operation): return .catalog(try node.performCatalog(envelope, operation: operation, &progress))

@@ -44,7 +44,7 @@ extension NodeState {
     {
         let kind = node.sessions.with(id) { $0.filesystem.kind }
         if kind == .volume { return try volumes.perform(operation, session: id, payload: payload, &node, &mover, &progress) }
-        if kind == .nfs, progress.session.mark != nil { try remoteFiles.requireReceipt(for: operation, node) }
+        if kind == .nfs, progress.session.mark != nil { try remoteFiles.requireReceipt(for: operation) }
         let (session, isFirstRun) = try node.enter(operation, session: id, &progress)
         guard case .clone(let target, let version) = operation else {
             return try remoteFiles.perform(operation, session, payload: payload, &node, &progress)

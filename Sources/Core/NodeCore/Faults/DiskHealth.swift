@@ -6,8 +6,6 @@ import Primitives
 /// Each node gossips its sync time, compares it with those of its peers, and gossips its own verdict, so that all nodes agree. A disk is
 /// slow only if half of the nodes have a much faster one: where all disks are slow, there is nothing to gain by avoiding any.
 struct DiskHealth {
-    /// Older versions do not gossip their sync time, so a missing label does not show that their disk is fast.
-    static let wireVersion: UInt32 = 8
     static let (factorToBegin, factorToStay) = (8, 4)
     /// Peers that have become slow at the same moment report it within this time.
     private static let secondsToBegin = 5
@@ -48,8 +46,7 @@ struct DiskHealth {
         if isSlow {
             let present = swim.members.filter { $0.status.isPresent }
             let faster = present.count { peer in
-                peer.id != own && !stalled.contains(peer.id) && peer.facts.wireVersion >= Self.wireVersion
-                    && Self.milliseconds(in: peer.facts) <= limit
+                peer.id != own && !stalled.contains(peer.id) && Self.milliseconds(in: peer.facts) <= limit
             }
             isSlow = faster > 0 && faster * 2 >= present.count
         }

@@ -36,7 +36,6 @@ extension NodeServices {
     mutating func send(
         _ content: RelayedMessage.Content, to peer: NodeID, through relay: NodeID, lane: Lane = .control, attachment: BufferID? = nil
     ) {
-        guard speaks(Message.relayVersion, with: peer), speaks(Message.relayVersion, with: relay) else { return }
         let directory = settings.introduction?.store ?? 0
         let relayed = RelayedMessage(origin: settings.id, directory: directory, target: peer, lane: lane, content: content)
         emit(.send(to: relay, lane, .relayed(relayed), attachment: attachment))

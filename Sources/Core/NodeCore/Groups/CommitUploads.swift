@@ -40,7 +40,7 @@ package struct CommitUploads: Sendable, Equatable {
     package static let wholeBytes = 2 << 20
     /// Parts of one change: 512 MiB of metadata, which is the content of two million inodes and more.
     package static let partLimit: UInt32 = 512
-    /// Parts of a clone's tree, from `FeatureLevel.largeClones` on: 1 TiB, which is more than a node's memory holds.
+    /// Parts of a clone's tree: 1 TiB, which is more than a node's memory holds.
     package static let treePartLimit: UInt32 = 1 << 20
     /// Bytes of all pending uploads of one file system. A tree's parts beyond `partLimit` are accepted regardless.
     package static let totalBytes = 1 << 30

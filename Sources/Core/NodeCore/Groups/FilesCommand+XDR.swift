@@ -97,7 +97,7 @@ extension FilesCommand: XDRCodable {
             writer.write(node)
             writer.write(session)
         case .tick: writer.write(UInt32(8))
-        case .adoptSeed(let name):
+        case .adoptImage(let name):
             writer.write(UInt32(22))
             writer.write(name)
         case .rebuilt(let isClone, let skipsClaims):
@@ -152,7 +152,7 @@ extension FilesCommand: XDRCodable {
             body = .publish(id, parts: parts, digest, kind == 1 ? .changes(info) : .tree(info), try reader.value())
         case 7: body = .dropUploads(try reader.value(), try reader.value())
         case 8: body = .tick
-        case 22: body = .adoptSeed(try reader.value())
+        case 22: body = .adoptImage(try reader.value())
         case 9: body = .client(try reader.value(), try reader.value())
         case 10: body = .clientChange(try reader.uint64(), try reader.value())
         case 11: body = .hold(try reader.value(), try reader.bool() ? .release : .renew)

@@ -12,11 +12,11 @@ package struct FilesCommand: Hashable, Sendable {
         case clientChange(UInt64, NamespaceCommand)
         case lock(InodeID, LockRange, exclusive: Bool, LockOwner)
         case unlock(InodeID, LockRange, LockOwner)
-        /// Hands a lock from one of the former owners to a successor session. Requires `FeatureLevel.mountSteps`.
+        /// Hands a lock from one of the former owners to a successor session.
         case reclaimLock(InodeID, LockRange, exclusive: Bool, LockOwner, former: [LockOwner])
         /// The locks of a session of a client node; the registration of a client of an NFS server, with its locks.
         case endSession(NodeID, SessionID)
-        /// As `endSession`, and refuses the session's later commands. Requires `FeatureLevel.mountSteps`.
+        /// As `endSession`, and refuses the session's later commands.
         case replaceSession(LoggedSession)
         /// Of clients of the NFS server of that node.
         case client(NodeID, NFSClientRequest)
@@ -28,13 +28,12 @@ package struct FilesCommand: Hashable, Sendable {
         case dropUploads(NodeID, SessionID)
         /// Uploads are a tick older (see `CommitUploads`).
         case tick
-        /// Of a resumable session (see `HoldTable`). Requires `FeatureLevel.sessionHolds`.
+        /// Of a resumable session (see `HoldTable`).
         case hold(HoldRequest, HoldAction)
-        /// The group was rebuilt from a surviving replica. Only nodes of feature level 8 take part in that.
-        /// `skipsClaims` requires `FeatureLevel.claimGaps`.
-        case rebuilt(isClone: Bool, skipsClaims: Bool = false)
-        /// Installs a clone's tree, which the replica has stored before it appended this entry. Requires `FeatureLevel.storedPages`.
-        case adoptSeed(SeedName)
+        /// The group was rebuilt from a surviving replica. `skipsClaims` is false only in entries from below feature level 19.
+        case rebuilt(isClone: Bool, skipsClaims: Bool)
+        /// Installs a clone's tree, which the replica has stored before it appended this entry.
+        case adoptImage(CloneImageName)
     }
 
     /// What an upload holds.
@@ -50,13 +49,13 @@ package struct FilesCommand: Hashable, Sendable {
     package let stamp: ClientStamp?
     package let at: WallTime
     package let body: Body
-    /// The command fails unless this lock is still held. Requires feature level 7.
+    /// The command fails unless this lock is still held.
     package let fence: LockFence?
-    /// The command fails if this session has been replaced. Requires feature level 11.
+    /// The command fails if this session has been replaced.
     package let origin: LoggedSession?
-    /// The log keeps a receipt for the command under this mark of its `origin`. Requires feature level 12.
+    /// The log keeps a receipt for the command under this mark of its `origin`.
     package let mark: SequenceMark?
-    /// The command fails unless these hold. Requires feature level 13.
+    /// The command fails unless these hold.
     package let conditions: [NameCondition]
     package init(
         stamp: ClientStamp?, at: WallTime, body: Body, fence: LockFence? = nil, origin: LoggedSession? = nil, mark: SequenceMark? = nil,
@@ -126,7 +125,7 @@ package struct FilesMachine: Sendable {
     }
 
     /// Applies one entry; the bytes are the result for its proposer, the same on every replica.
-    mutating func apply(_ payload: [UInt8], index: UInt64, seeds: [GroupMachine] = [], adopting: inout [ChunkReference])
+    mutating func apply(_ payload: [UInt8], index: UInt64, images: [GroupMachine] = [], adopting: inout [ChunkReference])
         throws(UndecodableEntry) -> [UInt8]
     {
         lastChanges = []
@@ -136,7 +135,7 @@ package struct FilesMachine: Sendable {
         case .failure(let excess): return Self.oversized("apply", "log entry \(index)", excess).xdrBytes
         }
         if !holds.isEmpty, holds.lapse(at: command.at) { namespace.hold(holds.versions, pruningAt: command.at) }
-        if case .adoptSeed(let name) = command.body { return try adopt(name, among: seeds, adopting: &adopting).xdrBytes }
+        if case .adoptImage(let name) = command.body { return try adopt(name, among: images, adopting: &adopting).xdrBytes }
         guard let stamp = command.stamp else { return try performOnce(command, adopting: &adopting).xdrBytes }
         switch clients.admit(stamp, index: index, at: command.at) {
         case .fresh:
@@ -151,9 +150,9 @@ package struct FilesMachine: Sendable {
         case .expired, .tooFarAhead:
             return FilesResult.failed(
                 FileFailure(
-                    .stale, operation: FileFailure.Wording.apply, object: "log entry \(index)",
+                    .stale, operation: "apply", object: "log entry \(index)",
                     cause: "the proposer's session of this log has ended",
-                    hint: "look whether the change was made, then try again")
+                    hint: "look whether the change was made, then try again", reason: .proposerForgotten)
             ).xdrBytes
         }
     }
@@ -174,7 +173,9 @@ package struct FilesMachine: Sendable {
         case .reclaimLock(let inode, let range, let exclusive, let owner, let former):
             guard !range.isEmpty,
                 locks.takeOver(inode, range, exclusive: exclusive, from: { $0 == owner || former.contains($0) }, to: owner)
-            else { return .failed(FileFailure(.wouldBlock, operation: "lock", object: "\(inode)", cause: FileFailure.Wording.lockLost)) }
+            else {
+                return .failed(FileFailure(.wouldBlock, operation: "lock", object: "\(inode)", cause: FileFailure.ReleasedText.lockLost))
+            }
             return .done
         case .unlock(let inode, let range, let owner):
             guard locks.release(inode, range, owner: owner) else { return .failed(Self.full("unlock", inode)) }
@@ -208,7 +209,7 @@ package struct FilesMachine: Sendable {
             namespace.skipLostNumbers(sealing: filesystem.kind == .volume && !isUnfinished, time: command.at)
             if skipsClaims, filesystem.kind == .volume, !isUnfinished { namespace.skipLostClaims() }
             return .done
-        case .adoptSeed: preconditionFailure("`apply` installs seeds")
+        case .adoptImage: preconditionFailure("`apply` installs seeds")
         case .tick:
             uploads.tick()
             return .done

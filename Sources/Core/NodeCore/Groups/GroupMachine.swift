@@ -33,8 +33,8 @@ package struct GroupMachine: Sendable {
     package var roots: [AddressedPage] { isPaged ? files?.namespace.roots ?? [] : [] }
     /// The records of the live tree in units of 1,024; nil unless `isPaged`.
     package var pagedSize: UInt32? { isPaged ? files.map { UInt32(clamping: $0.namespace.tree.records.count / 1_024) } : nil }
-    /// Whether a later entry may still install a seed (`CloneSeeds`). Once false, it stays false.
-    package var acceptsSeeds: Bool { files?.namespace.version == VersionID(0) }
+    /// Whether a later entry may still install an image (`CloneImages`). Once false, it stays false.
+    package var acceptsImages: Bool { files?.namespace.version == VersionID(0) }
 
     package var filesystem: FilesystemID? { files?.filesystem }
     /// Parts of large commits are on their way.
@@ -47,10 +47,10 @@ package struct GroupMachine: Sendable {
     var comparableDigest: Digest { files?.namespace.namespaceDigest.state ?? catalog.recordsDigest }
 
     /// Applies a committed entry and returns the result for its proposer. After an error no later entry may be applied.
-    mutating func apply(_ payload: [UInt8], index: UInt64, seeds: [GroupMachine] = [], adopting: inout [ChunkReference])
+    mutating func apply(_ payload: [UInt8], index: UInt64, images: [GroupMachine] = [], adopting: inout [ChunkReference])
         throws(UndecodableEntry) -> [UInt8]
     {
-        if files != nil { return try files!.apply(payload, index: index, seeds: seeds, adopting: &adopting) }
+        if files != nil { return try files!.apply(payload, index: index, images: images, adopting: &adopting) }
         switch try Self.decodeCatalogCommand(payload) {
         case .success(let command): return catalog.apply(command, index: index).xdrBytes
         case .failure(let excess):

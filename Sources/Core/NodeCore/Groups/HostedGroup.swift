@@ -31,7 +31,7 @@ struct HostedGroup {
     /// Steps that wait until an index is applied.
     private(set) var appliedWaits: [(index: UInt64, token: WaitToken)] = []
     var snapshots: SnapshotSchedule
-    var seeds = CloneSeeds()
+    var images = CloneImages()
     /// What is applied here was the newest at this moment, or newer things are applied since.
     var freshAsOf: Instant?
     /// Of a volume: how far its regions are.
@@ -45,8 +45,6 @@ struct HostedGroup {
     var preferredLeaders: [NodeID] = []
     /// Set when the replica has halted. Raft no longer hosts the group then.
     private(set) var halt: GroupHalt?
-    /// The halt was read from the log, so the cluster's feature level allows tombstones.
-    private(set) var isHaltRecorded = false
     /// The digest that this replica has last reported for a check.
     var reportedDigest: (index: UInt64, digest: Digest)?
     /// The tombstone that a halted replica would leave.
@@ -105,7 +103,7 @@ struct HostedGroup {
     }
 
     mutating func keepTombstone(_ tombstone: HardState) { self.tombstone = tombstone }
-    mutating func restoreHalt(from log: RaftRestored) { (tombstone, isHaltRecorded) = (log.tombstone, true) }
+    mutating func restoreHalt(from log: RaftRestored) { tombstone = log.tombstone }
 
     /// Returns the steps that wait for entries which the replica will now never apply.
     mutating func stop(_ halt: GroupHalt) -> [WaitToken] {
@@ -137,9 +135,9 @@ struct HostedGroup {
         var result: [UInt8]?
         if entry.kind == .command {
             let before = version?.rawValue ?? 0
-            let seeds = self.seeds.durable
+            let images = self.images.durable
             do throws(UndecodableEntry) {
-                result = try machine.apply(entry.payload, index: entry.index, seeds: seeds, adopting: &adopting)
+                result = try machine.apply(entry.payload, index: entry.index, images: images, adopting: &adopting)
             } catch {
                 return .failure(error)
             }

@@ -23,11 +23,11 @@ struct AppliedEntry: Sendable {
     /// Those whose arrival this replica checks.
     let checked: [ChunkReference]
 
-    init(_ entry: RaftEntry, on before: GroupMachine, seeds: [GroupMachine], targets: ChunkTargets?) {
+    init(_ entry: RaftEntry, on before: GroupMachine, images: [GroupMachine], targets: ChunkTargets?) {
         var machine = before
         var referenced: [ChunkReference] = []
         do throws(UndecodableEntry) {
-            outcome = .success(try machine.apply(entry.payload, index: entry.index, seeds: seeds, adopting: &referenced))
+            outcome = .success(try machine.apply(entry.payload, index: entry.index, images: images, adopting: &referenced))
         } catch {
             outcome = .failure(error)
         }
@@ -43,13 +43,13 @@ struct AppliedEntry: Sendable {
 
 extension GroupMachine {
     /// Applies entries to a copy, only so that their leaves are read. Stops before one that changes `records` records, which gets a job.
-    func rehearse(_ entries: [RaftEntry], seeds: [GroupMachine], records: Int) {
+    func rehearse(_ entries: [RaftEntry], images: [GroupMachine], records: Int) {
         var (machine, chunks) = (self, [ChunkReference]())
         for entry in entries where entry.kind == .command {
             let isVolume = machine.hasUploads || machine.files?.filesystem.kind == .volume
             guard machine.files?.isLargeTreeChange(entry.payload, objects: records) == false,
                 !isVolume || machine.files?.isLarge(entry.payload, records: records) == false,
-                (try? machine.apply(entry.payload, index: entry.index, seeds: seeds, adopting: &chunks)) != nil
+                (try? machine.apply(entry.payload, index: entry.index, images: images, adopting: &chunks)) != nil
             else { return }
         }
     }

@@ -68,7 +68,7 @@ struct Replicas: Sequence {
             restore(id, log, machine)
             if let reports { _ = table.update(id) { $0.lag.reports = reports } }
         }
-        for (id, seed) in stored.seeds { _ = table.update(id) { $0.seeds.restore(seed) } }
+        for (id, image) in stored.images { _ = table.update(id) { $0.images.restore(image) } }
     }
 
     var isLoading: Bool { !loading.isEmpty }

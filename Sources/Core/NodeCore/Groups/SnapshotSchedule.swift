@@ -107,7 +107,7 @@ extension NodeServices {
     func hasDuePages(_ id: GroupID) -> Bool {
         let change = pagedChangeRecords
         let isDue = groups.with(id) { !$0.hasUploads && $0.snapshots.arePagesDue(applied: $0.applied, records: $0.records, change: change) }
-        return isDue == true && supports(.storedPages)
+        return isDue == true
     }
 
     /// The snapshot that a replica should save now. A small state is written whole: its versions take less space as differences than as
@@ -122,7 +122,7 @@ extension NodeServices {
         else { return nil }
         var machine = group.machine
         let hasLargeTree = machine.files.map { isLarge($0.namespace.tree) || $0.namespace.history.versions.contains { isLarge($0.tree) } }
-        machine.isPaged = hasLargeTree == true && supports(.storedPages)
+        machine.isPaged = hasLargeTree == true
         return (metadata, machine)
     }
 }

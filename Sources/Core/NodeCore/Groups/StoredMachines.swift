@@ -28,7 +28,7 @@ package struct StoredMachines: Sendable {
 
     package init(_ restored: NodeState.Restored) {
         if let (_, raft, machine) = restored.groups.first(where: { $0.0 == .catalog }) {
-            catalog = Self.replay(.catalog, machine ?? GroupMachine(), raft, seeds: []).machine.catalog
+            catalog = Self.replay(.catalog, machine ?? GroupMachine(), raft, images: []).machine.catalog
         }
         for (id, raft, machine) in restored.groups where id != .catalog && !raft.isTombstone {
             let record = catalog.filesystem(of: id)
@@ -36,13 +36,13 @@ package struct StoredMachines: Sendable {
                 unknown.append(id)
                 continue
             }
-            let (end, applied, halt) = Self.replay(id, first, raft, seeds: restored.seeds(of: id))
+            let (end, applied, halt) = Self.replay(id, first, raft, images: restored.images(of: id))
             let last = raft.entries.last?.index ?? raft.snapshot?.index ?? 0
             groups.append(Group(id: id, record: record, machine: end, applied: applied, last: max(last, applied), halt: halt))
         }
     }
 
-    private static func replay(_ id: GroupID, _ machine: GroupMachine, _ raft: RaftRestored, seeds: [GroupMachine]) -> (
+    private static func replay(_ id: GroupID, _ machine: GroupMachine, _ raft: RaftRestored, images: [GroupMachine]) -> (
         machine: GroupMachine, applied: UInt64, halt: GroupHalt?
     ) {
         var machine = machine
@@ -51,7 +51,7 @@ package struct StoredMachines: Sendable {
         for entry in raft.entries where entry.index > applied && entry.index <= raft.hardState.commit {
             if entry.kind == .command {
                 do throws(UndecodableEntry) {
-                    _ = try machine.apply(entry.payload, index: entry.index, seeds: seeds, adopting: &adopted)
+                    _ = try machine.apply(entry.payload, index: entry.index, images: images, adopting: &adopted)
                 } catch {
                     return (machine, applied, GroupHalt(group: id, index: entry.index, cause: .undecodable(error)))
                 }

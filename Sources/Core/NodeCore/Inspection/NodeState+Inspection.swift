@@ -21,9 +21,7 @@ extension NodeState {
     package var keptReads: (ranges: Int, buffers: Int, bytes: UInt64) { remoteFiles.keptReads }
     package var adoptedNodes: [NodeRecord] { maintenance.adoptedNodes(node) }
     package var contentAtRisk: [ContentHealth] { surveyor.contentAtRisk(node) }
-    package var refusalOfReplicaCheck: FileFailure? {
-        node.supports(.replicaChecks) ? nil : node.unsupported(.replicaChecks, operation: "check", object: "replicas")
-    }
+    package func refusalBelowFloor(_ operation: String) -> FileFailure? { node.refusalBelowFloor(operation) }
 
     package var undecidedGroups: [GroupID] { checker.undecidedGroups }
     package var uncheckedGroups: (pending: [GroupID], incomplete: [GroupID]) { checker.uncheckedGroups(node) }
@@ -96,6 +94,8 @@ extension NodeState {
     /// Covers the groups without a replica here too. Takes time in proportion to the number of file systems, and sends nothing.
     package var outages: [Outage] {
         guard node.knowsCluster else { return [outageWithoutCatalog] }
+        // No replica runs yet, and an outage would advise a recovery. The status reports `refusalBelowFloor` instead.
+        guard !node.isBelowFloor else { return [] }
         let filesystems: [Outage] = node.catalog.filesystems.values.compactMap { node.outage(of: $0) }
         let all = [node.outage(of: .catalog, planned: [], isSettled: false, nil) { "the catalog" }].compactMap { $0 } + filesystems
         let ordered = Outage.State.allCases.reversed().flatMap { state in all.filter { $0.state == state } }

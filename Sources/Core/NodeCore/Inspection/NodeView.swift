@@ -1,6 +1,6 @@
 package import Catalog
 import Consensus
-import FileAPI
+package import FileAPI
 package import Membership
 package import Namespace
 import Placement
@@ -45,6 +45,7 @@ package struct NodeView: Sendable {
     package let regions: [Pair]
     package let counters: Counters
     package let featureLevel: FeatureLevel
+    package let pendingUpgrade: FileFailure?
 }
 
 extension NodeState {
@@ -88,6 +89,6 @@ extension NodeState {
             regions: node.swim.regionTable.links.map {
                 NodeView.Pair(from: $0.from, to: $0.to, median: $0.median, p90: $0.p90, least: $0.minimum, samples: $0.samples)
             },
-            counters: node.counters, featureLevel: node.featureLevel)
+            counters: node.counters, featureLevel: node.featureLevel, pendingUpgrade: node.refusalBelowFloor("use"))
     }
 }

@@ -47,8 +47,9 @@ extension FileLeader {
                 // RFC 8881 §18.3.4: a changed write verifier; what was not committed must be sent again.
                 throw .failure(
                     FileFailure(
-                        .ioError, operation: "commit", object: "open file \(key.handle.rawValue)", cause: FileFailure.Wording.writesLost,
-                        hint: "write the file again"))
+                        .ioError, operation: "commit", object: "open file \(key.handle.rawValue)",
+                        cause: FileFailure.ReleasedText.writesLost,
+                        hint: "write the file again", reason: .writesLost))
             }
             _ = try? node.step(place, &progress) { node, token in
                 node.deferred.append(.storeStage(stage.id, inPlace: inPlace, inlineLimit: inlineLimit, isAcknowledged: inPlace, token))
@@ -136,10 +137,8 @@ extension FileLeader {
         let value: StepValue
         do throws(Interrupt) {
             value = try node.step(place, &progress) { node, token in
-                // A mark proves the feature level, even if this node's catalog lags.
-                let origin = node.supports(.mountSteps) || session.mark != nil ? session.logged : nil
                 let command = FilesCommand(
-                    stamp: session.stamp, at: node.wallTime, body: body, fence: session.fence, origin: origin, mark: session.mark,
+                    stamp: session.stamp, at: node.wallTime, body: body, fence: session.fence, origin: session.logged, mark: session.mark,
                     conditions: node.settings.mutant == .namesUnchecked ? [] : session.conditions ?? [])
                 node.call(session.group, .propose(envelope: command.xdrBytes), fixed: node.settings.id, token: token)
             }

@@ -51,7 +51,9 @@ extension FileLeader {
     func requireLeader(of group: GroupID, to operation: String, _ node: NodeServices) throws(Interrupt) {
         guard !node.groups.leads(group) else { return }
         throw .failure(
-            FileFailure(.unavailable, operation: operation, object: "group \(group)", cause: FileFailure.Wording.leadershipMoved))
+            FileFailure(
+                .unavailable, operation: operation, object: "group \(group)", cause: FileFailure.ReleasedText.leadershipMoved,
+                reason: .writesLost))
     }
 
     /// Recalls a file's delegations for the running request.

@@ -119,9 +119,7 @@ extension FileLeader {
 
     /// While any client denies access, the reply instructs servers to report their clients' opens. A plain reply lets them stop.
     private func withShareDenials(_ reply: NFSClientReply, _ session: ServedSession, _ node: NodeServices) -> FileResult {
-        guard let files = node.groups.files(of: session.group), files.nfsClients.hasDeniers,
-            node.speaks(Message.sharingVersion, with: session.node)
-        else { return .client(reply) }
+        guard let files = node.groups.files(of: session.group), files.nfsClients.hasDeniers else { return .client(reply) }
         let untold = files.shares.untold(among: files.nfsClients).filter { $0.node == session.node }
         return .client(.amongDeniers(reply, untold: untold.map(\.number)))
     }

@@ -22,7 +22,8 @@ extension ChunkMaintenance {
         guard !isLimited || moveBudget.take(chunks.reduce(0) { $0 + UInt64($1.length) }, isAutomatic: isAutomatic) else {
             let name = node.withRecord(of: group) { $0.label } ?? "\(group)"
             if moveBudget.noteRefusal(now: node.now) { node.deferred.append(.publish(.movePaused(name: name))) }
-            throw .failure(FileFailure(.noSpace, operation: "move", object: "'\(name)'", cause: "the disk is nearly full"))
+            throw .failure(
+                FileFailure(.noSpace, operation: "move", object: "'\(name)'", cause: "the disk is nearly full", reason: .diskFull))
         }
         progress.background.hasSpace = true
     }

@@ -11,7 +11,7 @@ extension Expiry {
     mutating func emptyTrashIfDue(filesLeft: UInt64, _ node: inout NodeServices) {
         let isLow: Bool = isDiskLow(node)
         let needsTrashSpace: Bool = freeUndoHistory(isLow: isLow, &node)
-        guard node.now.nanoseconds / 1_000_000_000 % 5 == 0, node.supports(.trash) else { return }
+        guard node.now.nanoseconds / 1_000_000_000 % 5 == 0 else { return }
         let (trash, time) = (node.catalog.trash, node.wallTime)
         let now = node.now
         if node.knowsCatalog, node.hasCheckedClock { trashTimers.follow(trash.compactMap(\.deletion), time: time, now: now) }

@@ -18,7 +18,6 @@ extension Expiry {
 
     /// Runs every second. Returns true if the disk is low although no undo history is left to free.
     mutating func freeUndoHistory(isLow: Bool, _ node: inout NodeServices) -> Bool {
-        guard node.supports(.undoHistory) else { return isLow }
         let now: Instant = node.now
         switch lowDisk.phase {
         case .idle: if isLow { beginDrops(node) }

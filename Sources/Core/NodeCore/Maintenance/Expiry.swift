@@ -55,14 +55,13 @@ struct Expiry {
 
     /// Runs every second, for a tenth of the groups. The leader drops expired versions, which no commit does on an idle volume.
     mutating func expireVersions(_ node: inout NodeServices) {
-        guard node.supports(.versionPruning), node.hasCheckedClock else { return }
+        guard node.hasCheckedClock else { return }
         let period = UInt64(Self.expiryCheckSeconds)
         let slot = UInt64(truncatingIfNeeded: node.now.nanoseconds / 1_000_000_000) % period
-        let limit: VersionLimit = node.supports(.undoHistory) ? .retention : .configuredAge
         retentionChecks.forgetOverdue(now: node.now)
         for group in node.groups.keys(where: { $0.isLeader }) where group.rawValue % period == slot {
-            guard !node.requests.isFull, hasExpiredVersions(group, by: limit, node) else { continue }
-            let command = NamespaceCommand(.pruneVersions(limit), context: CommandContext(time: node.wallTime))
+            guard !node.requests.isFull, hasExpiredVersions(group, by: .retention, node) else { continue }
+            let command = NamespaceCommand(.pruneVersions(.retention), context: CommandContext(time: node.wallTime))
             node.proposeInBackground(.namespace(command), to: group, onlyAsLeader: true, within: .seconds(Self.expiryCheckSeconds))
         }
     }

@@ -8,7 +8,7 @@ import Primitives
 ///    was touched for that file system since T less one grace period (see `GarbageMarks`).
 /// 2. Each such touch is recorded: a write through this node, a push or pin by a peer, and a `bring` call. The store reports a
 ///    peer's touch before it answers. A touch that is not recorded yet is recent enough for the store to keep the chunk.
-/// 3. A touch that names no file system counts for all of them. Older peers send those, and so do pushes that combine several.
+/// 3. A touch that names no file system counts for all of them. Pushes that combine several are such.
 /// 4. The sweep keeps every chunk recorded for an unconfirmed file system, even if another one has deleted the same content.
 /// 5. The record may be incomplete, after a restart, an overflow or an adoption. The sweep then keeps every chunk touched since that
 ///    time, for any file system. It does so too for an unfinished clone, whose chunks are brought on behalf of its source.

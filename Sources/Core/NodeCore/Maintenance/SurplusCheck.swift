@@ -46,8 +46,7 @@ extension ChunkMaintenance {
         }
         let (batch, region) = (Array(candidates.prefix(SurplusCheck.batchSize)), node.settings.region)
         let shares = batch.byNode { check.placement.guarantors(of: $0, in: region) }
-        let lacking = try mover.unconfirmed(
-            shares, of: check.group, by: node.supports(.verifiedCopies) ? .verify : .confirm, &node, &progress)
+        let lacking = try mover.unconfirmed(shares, of: check.group, by: .verify, &node, &progress)
         outcome.unconfirmed = batch.filter { lacking.contains($0.id) || check.placement.guarantors(of: $0.id, in: region).isEmpty }
         outcome.remaining = Array(candidates.dropFirst(batch.count))
         progress.background.surplus = outcome

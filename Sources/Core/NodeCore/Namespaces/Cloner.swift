@@ -9,7 +9,7 @@ package import Primitives
 /// Makes a new file system, of either kind, with the tree of another one or of one of its versions.
 ///
 /// Only metadata is copied. The source's leader reads the tree, has the clone's nodes fetch the chunks, and proposes the tree to the clone's
-/// log. A small tree is uploaded in log entries. A large one is a seed (`SeedExchange`), and shares its pages with the source.
+/// log. A small tree is uploaded in log entries. A large one is an image (`CloneImageExchange`), and shares its pages with the source.
 enum Cloner {
     private static var gathersInFlight: Int { 8 }
 
@@ -49,7 +49,7 @@ enum Cloner {
             try node.waitApplied(source.group, index, Step(.applied), &progress)
             progress.clone = try cloneWork(order, call, source, target, &node, &progress)
             progress.clone?.beginRound(until: node.now + node.settings.garbage.trustedFor)
-            progress.clone?.verifiesCopies = node.supports(.verifiedCopies) && leavesCopiesBehind(source, target, node)
+            progress.clone?.verifiesCopies = leavesCopiesBehind(source, target, node)
         }
         guard var work = progress.clone else { return }
         let operation = FileOperation.clone(into: order.target, version: order.version)
@@ -73,8 +73,8 @@ enum Cloner {
         _ progress: inout RequestProgress
     ) throws(Interrupt) -> FilesCommand.Body {
         let info = work.publication.info
-        if let seed = work.seed {
-            return .adoptSeed(SeedName(digest: seed.digest, request: info.session, files: work.publication.tree.statistics.inodes))
+        if let image = work.image {
+            return .adoptImage(CloneImageName(digest: image.digest, request: info.session, files: work.publication.tree.statistics.inodes))
         }
         let session = SessionContext(id: SessionID(0), filesystem: target.id, group: target.group, options: SessionOptions())
         try NamespaceProposer.stageParts(&work.publication, session, operation, &node, &progress)
@@ -109,10 +109,10 @@ enum Cloner {
         let wanted = ChunkPlacement(plan: target.plan, policy: target.policy, table: node.regionTable())
         let (namespace, time) = (files.namespace, node.wallTime)
         let tree = order.version.flatMap { try? namespace.tree(at: $0) } ?? namespace.tree
-        let seeded: FilesystemID? = node.isLarge(tree) && node.supports(.storedPages) ? target.id : nil
+        let imaged: FilesystemID? = node.isLarge(tree) ? target.id : nil
         let work = try node.compute(.cloneTree, isLarge: node.isLarge(tree), &progress) { () -> Result<CloneWork, NamespaceError> in
             do throws(NamespaceError) {
-                return .success(CloneWork(try namespace.clone(at: order.version, info: info, time: time), info, wanted, seedOf: seeded))
+                return .success(CloneWork(try namespace.clone(at: order.version, info: info, time: time), info, wanted, imageOf: imaged))
             } catch { return .failure(error) }
         }
         do throws(NamespaceError) { return try work.get() } catch { throw .failure(FileFailure(error, operation: "clone")) }
@@ -221,10 +221,10 @@ package struct CloneOrder: Hashable, Sendable, XDRCodable {
 
 /// A clone in progress at the source's leader.
 struct CloneWork {
-    /// Has no bytes if there is a seed.
+    /// Has no bytes if there is an image.
     var publication: Publication
     let parts: UInt32
-    let seed: GroupMachine?
+    let image: GroupMachine?
     let placement: ChunkPlacement
     private let firstChunks: CloneChunks
     var chunks: CloneChunks
@@ -235,8 +235,8 @@ struct CloneWork {
     /// Whether a copy that a node already has counts only after it was read.
     var verifiesCopies = false
 
-    /// With `target`, the tree becomes a seed of that file system; otherwise it is encoded for an upload.
-    init(_ state: NamespaceState, _ info: CommitInfo, _ placement: ChunkPlacement, seedOf target: FilesystemID?) {
+    /// With `target`, the tree becomes an image of that file system; otherwise it is encoded for an upload.
+    init(_ state: NamespaceState, _ info: CommitInfo, _ placement: ChunkPlacement, imageOf target: FilesystemID?) {
         var writer = XDRWriter()
         if target == nil {
             var encoder = SnapshotEncoder(state)
@@ -244,7 +244,7 @@ struct CloneWork {
         }
         publication = Publication(tree: state.tree, whole: nil, bytes: writer.bytes, digest: SHA256.hash(writer.bytes), info: info)
         parts = publication.parts
-        seed = target.map { GroupMachine(state, of: $0) }
+        image = target.map { GroupMachine(state, of: $0) }
         self.placement = placement
         firstChunks = CloneChunks(ChunkScan(state.tree, besides: nil), placement)
         chunks = firstChunks

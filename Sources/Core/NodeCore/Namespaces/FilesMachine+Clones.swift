@@ -4,8 +4,8 @@ import Primitives
 
 // Installing a clone's tree in a file system that is still empty.
 extension FilesMachine {
-    /// The chunks of a seed that a replica looks for at once. A maintenance round finds the others.
-    private static var adoptedSeedChunks: Int { 65_536 }
+    /// The chunks of an image that a replica looks for at once. A maintenance round finds the others.
+    private static var adoptedImageChunks: Int { 65_536 }
 
     static func decodeTree(_ bytes: [UInt8]) throws(UndecodableEntry) -> NamespaceState {
         var decoder = SnapshotDecoder()
@@ -29,16 +29,16 @@ extension FilesMachine {
         return .done
     }
 
-    mutating func adopt(_ name: SeedName, among seeds: [GroupMachine], adopting: inout [ChunkReference]) throws(UndecodableEntry)
+    mutating func adopt(_ name: CloneImageName, among images: [GroupMachine], adopting: inout [ChunkReference]) throws(UndecodableEntry)
         -> FilesResult
     {
         if let result = resultUnlessEmpty(for: name.request) { return result }
-        guard let state = seeds.first(where: { $0.digest == name.digest })?.files?.namespace else {
+        guard let state = images.first(where: { $0.digest == name.digest })?.files?.namespace else {
             throw UndecodableEntry(layer: "clone", cause: "the file \(name.digest.hex).seed is missing")
         }
         install(state)
         var scan = ChunkScan(namespace.tree, besides: nil)
-        while adopting.count < Self.adoptedSeedChunks, let chunks = scan.next(limit: 4_096) { adopting += chunks }
+        while adopting.count < Self.adoptedImageChunks, let chunks = scan.next(limit: 4_096) { adopting += chunks }
         return .done
     }
 

@@ -22,12 +22,6 @@ enum NamespaceProposer {
         }
     }
 
-    /// The command that changes `fields`. Below feature level 7 it replaces all settings, and can undo a concurrent change of others.
-    static func configuring(_ fields: NamespaceSettings.Fields, to settings: NamespaceSettings, _ node: NodeServices) -> NamespaceOperation
-    {
-        node.supports(.partialSettings) ? .configureFields(settings, fields: fields) : .configure(settings)
-    }
-
     static func configureQuota(
         _ change: QuotaChange, _ session: SessionContext, _ operation: FileOperation, _ node: inout NodeServices,
         _ progress: inout RequestProgress
@@ -37,7 +31,7 @@ enum NamespaceProposer {
         var fields: NamespaceSettings.Fields = []
         if change.bytes != nil { fields.insert(.maximumBytes) }
         if change.files != nil { fields.insert(.maximumInodes) }
-        let applied = try propose(configuring(fields, to: settings, node), session, operation, Step(.propose, 1), &node, &progress)
+        let applied = try propose(.configureFields(settings, fields: fields), session, operation, Step(.propose, 1), &node, &progress)
         try node.waitApplied(session.group, applied.index, Step(.applied, 1), &progress)
         return .done
     }
@@ -108,11 +102,8 @@ enum NamespaceProposer {
     ) throws(Interrupt) {
         guard work.whole == nil else { return }
         if work.upload == nil {
-            if case .clone = operation, work.parts <= CommitUploads.treePartLimit {
-                guard work.parts <= CommitUploads.partLimit || node.supports(.largeClones) else {
-                    throw .failure(node.unsupported(.largeClones, operation: operation.name, object: "of more than 512 MiB of metadata"))
-                }
-            } else if work.parts > CommitUploads.partLimit {
+            let limit = if case .clone = operation { CommitUploads.treePartLimit } else { CommitUploads.partLimit }
+            if work.parts > limit {
                 throw .failure(
                     FileFailure(
                         .tooLarge, operation: operation.name, object: session.filesystem.description,

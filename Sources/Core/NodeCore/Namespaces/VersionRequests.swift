@@ -17,8 +17,8 @@ enum VersionRequests {
         var fields: NamespaceSettings.Fields = []
         if change.versions != nil { fields.insert(.versionsKept) }
         if change.ageSeconds != nil { fields.insert(.versionAgeKept) }
-        let settings: NamespaceSettings = change.applied(to: state.settings, recordsHardLimit: node.supports(.undoHistory))
-        try NamespaceProposer.apply(NamespaceProposer.configuring(fields, to: settings, node), session, operation, &node, &progress)
+        let settings: NamespaceSettings = change.applied(to: state.settings)
+        try NamespaceProposer.apply(.configureFields(settings, fields: fields), session, operation, &node, &progress)
         return .done
     }
 
@@ -26,9 +26,6 @@ enum VersionRequests {
         _ rule: PruneRule, _ session: SessionContext, _ operation: FileOperation, _ node: inout NodeServices,
         _ progress: inout RequestProgress
     ) throws(Interrupt) -> FileValue {
-        guard node.supports(.versionPruning) else {
-            throw .failure(node.unsupported(.versionPruning, operation: operation.name, object: session.filesystem.description))
-        }
         try NamespaceProposer.apply(.pruneVersions(rule.limit), session, operation, &node, &progress)
         return .done
     }
@@ -69,9 +66,7 @@ enum VersionRequests {
         case .changeTag(let change, let author):
             // Replicas cannot decode a name that is too long.
             guard VersionTag.isValid(name: change.name) else { throw .failure(.invalidTag(change.name)) }
-            guard node.supports(.tags) else { throw .failure(node.unsupported(.tags, operation: operation.name, object: operation.object)) }
-            try NamespaceProposer.apply(
-                .changeTag(change, by: node.supports(.tagHistory) ? author : nil), session, operation, &node, &progress)
+            try NamespaceProposer.apply(.changeTag(change, by: author), session, operation, &node, &progress)
             return .tagMoves(
                 try NamespaceProposer.latest(session, operation, node).tagLog.moves.reversed().filter { $0.name == change.name })
         case .tagHistory(let name, let mayBeStale):

@@ -70,7 +70,7 @@ extension Rebalancer {
 
     /// The call with which a fill has `peer` fetch its share.
     private func fillCall(_ chunks: [ChunkReference], of group: GroupID, to peer: NodeID, _ node: NodeServices) -> OutgoingCall.Body {
-        if node.supports(.verifiedCopies), fillReleasesCopies(of: group, relyingOn: peer, node) {
+        if fillReleasesCopies(of: group, relyingOn: peer, node) {
             return .content(.chunks(.verifiedMove, chunks))
         }
         return node.isSpread(group) ? .content(.chunks(.move, chunks)) : .bring(chunks)

@@ -16,15 +16,10 @@ struct SentBatch {
 // round trip however many directories it touches.
 extension RemoteFileClient {
     /// A batch cannot be conditional on one file's version.
-    func acceptsBatches(_ session: SessionContext, _ node: NodeServices) -> Bool {
-        node.supports(.batchedCompounds) && session.options.expectedFile == nil
-    }
+    func acceptsBatches(_ session: SessionContext) -> Bool { session.options.expectedFile == nil }
 
-    private func requireBatches(_ session: SessionContext, _ operation: FileOperation, _ node: NodeServices) throws(Interrupt) {
-        guard !acceptsBatches(session, node) else { return }
-        guard node.supports(.batchedCompounds) else {
-            throw .failure(node.unsupported(.batchedCompounds, operation: operation.name, object: operation.object))
-        }
+    private func requireBatches(_ session: SessionContext, _ operation: FileOperation) throws(Interrupt) {
+        guard !acceptsBatches(session) else { return }
         throw .refusal(.notSupported, operation, "the session expects one version of a file", hint: "use a session without that condition")
     }
 
@@ -36,7 +31,7 @@ extension RemoteFileClient {
         if let begun = progress.remote.batch {
             sent = begun
         } else {
-            try requireBatches(session, operation, node)
+            try requireBatches(session, operation)
             if let failure = batch.refusal(ofPayload: Int(payload?.length ?? 0)) ?? batch.refusalByNetworkFileSystem {
                 throw .failure(failure)
             }
@@ -87,7 +82,7 @@ extension RemoteFileClient {
         _ paths: [FilePath], _ session: SessionContext, _ operation: FileOperation, _ node: inout NodeServices,
         _ progress: inout RequestProgress
     ) throws(Interrupt) -> FileValue {
-        try requireBatches(session, operation, node)
+        try requireBatches(session, operation)
         // Paths beyond the size of a message get no slice.
         var size = 0
         let asked = paths.prefix { path in
@@ -106,11 +101,6 @@ extension RemoteFileClient {
         }
         return .slices(slices)
     }
-}
-
-extension FeatureLevel {
-    /// The compound requests `batch` and `readFiles`.
-    fileprivate static let batchedCompounds = FeatureLevel(6)
 }
 
 extension ChangeBatch {

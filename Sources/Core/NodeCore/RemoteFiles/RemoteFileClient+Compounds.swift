@@ -21,7 +21,7 @@ extension RemoteFileClient {
             return try compound(place.unconditional, requests, session, payload: payload, change: change, &node, &progress)
         }
         if case .done? = results.first { results.removeFirst() }
-        if case .failed(let failure)? = results.last, failure.has(.staleInode(expected.inode)) {
+        if case .failed(let failure)? = results.last, failure.code == .stale, failure.isAbout(expected.inode) {
             let gone = FileFailure(.conflict, operation: failure.operation, object: failure.object, cause: "it was replaced or removed")
             results[results.count - 1] = .failed(gone)
         } else if case .done? = results.last, case .replace? = requests.last {
@@ -68,11 +68,11 @@ extension RemoteFileClient {
         }
         let checked = change || progress.remote.checked?.isQuestion == true ? progress.remote.checked : nil
         let client = progress.remote.client.map { [FileRequest.asClient($0)] } ?? []
-        if !progress.hasBegun(place) { progress.remote.fence = self.fence(for: requests, session.id, node) }
+        if !progress.hasBegun(place) { progress.remote.fence = self.fence(for: requests, session.id) }
         let fence = progress.remote.fence
         let cachesNames = session.options.expectedFile == nil && (session.options.asksOnce || session.options.attributeCache > .zero)
         let queriesDirectories =
-            change && cachesNames && checked == nil && DirectoryChangeQuery.applies(to: requests.last) && node.supports(.directoryChanges)
+            change && cachesNames && checked == nil && DirectoryChangeQuery.applies(to: requests.last)
         let value = try node.step(place, &progress) { node, token in
             var compound = Compound(
                 filesystem: session.filesystem, session: session.id, userID: checked?.user.user ?? session.options.userID,

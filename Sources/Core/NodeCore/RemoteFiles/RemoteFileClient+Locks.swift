@@ -51,7 +51,6 @@ extension RemoteFileClient {
         _ handle: HandleID, _ range: LockRange, exclusive: Bool, former: [LockOwner], _ session: SessionContext, _ operation: FileOperation,
         _ node: inout NodeServices, _ progress: inout RequestProgress
     ) throws(Interrupt) -> FileValue {
-        guard node.supports(.mountSteps) else { throw .refusal(.notSupported, operation, "reclaiming a lock needs feature level 11") }
         guard former.allSatisfy({ session.options.maySucceed($0.session) && !$0.session.isNFSClient }) else {
             throw .refusal(.permissionDenied, operation, "another token holds the lock")
         }
@@ -102,11 +101,9 @@ extension RemoteFileClient {
     }
 
     /// The lock on which a compound depends; nil if the session has none on its file.
-    func fence(for requests: [FileRequest], _ session: SessionID, _ node: NodeServices) -> LockFence? {
+    func fence(for requests: [FileRequest], _ session: SessionID) -> LockFence? {
         let request = requests.first { if case .lock = $0 { true } else { false } } ?? requests.last
-        guard let inode = request?.fencedFile, let lock = withClient(session, { $0.locks.locks(on: inode).first }),
-            node.supports(.lockFences)
-        else { return nil }
+        guard let inode = request?.fencedFile, let lock = withClient(session, { $0.locks.locks(on: inode).first }) else { return nil }
         return LockFence(inode: inode, owner: lock.owner)
     }
 

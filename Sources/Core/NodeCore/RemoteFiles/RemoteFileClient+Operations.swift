@@ -52,10 +52,6 @@ extension RemoteFileClient {
         case .mount(.reopenWriter(let inode)): return try reopenWriter(inode, session, operation, &node, &progress)
         case .mount(.receipt(let sender, let mark)): return try receipt(for: mark, from: sender, session, operation, &node, &progress)
         case .mount(.ifNamed(let conditions, let change)):
-            // Transient, because this node's catalog may lag behind that of the client's previous node.
-            guard node.supports(.nameConditions) else {
-                throw .refusal(.unavailable, operation, "conditions on names need feature level 13")
-            }
             var session = session
             session.conditions = conditions
             return try performOnName(change, session, &node, &progress)
@@ -91,8 +87,7 @@ extension RemoteFileClient {
             var status = SessionStatus(
                 session: session.id, filesystem: session.filesystem, version: VersionID(0), latest: VersionID(0), staged: 0,
                 openFiles: UInt32(clients[session.id]?.handles.count ?? 0), readOnly: session.options.readOnly)
-            (status.acceptsBatches, status.acceptsMountSteps) = (acceptsBatches(session, node), node.supports(.mountSteps))
-            (status.keepsReceipts, status.checksNames) = (node.supports(.receipts), node.supports(.nameConditions))
+            status.acceptsBatches = acceptsBatches(session)
             return .session(status)
         case .batch(let batch): return try applyBatch(batch, payload, session, operation, &node, &progress)
         case .readFiles(let paths): return try readFiles(paths, session, operation, &node, &progress)

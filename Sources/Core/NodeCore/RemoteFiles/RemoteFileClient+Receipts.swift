@@ -5,21 +5,14 @@ import FileServer
 // Sequenced changes of a network file system, and the queries for their results (see `ChangeReceipts`).
 extension RemoteFileClient {
     /// Call before a sequenced operation.
-    func requireReceipt(for operation: FileOperation, _ node: NodeServices) throws(Interrupt) {
+    func requireReceipt(for operation: FileOperation) throws(Interrupt) {
         guard operation.hasReceipt else { throw .refusal(.invalid, operation, "a network file system keeps no receipt for it") }
-        try requireReceipts(operation, node)
-    }
-
-    /// The failure is transient, because this node's catalog may lag behind that of the client's previous node.
-    private func requireReceipts(_ operation: FileOperation, _ node: NodeServices) throws(Interrupt) {
-        guard node.supports(.receipts) else { throw .refusal(.unavailable, operation, "receipts need feature level 12") }
     }
 
     mutating func receipt(
         for mark: SequenceMark, from sender: SessionPredecessor, _ session: SessionContext, _ operation: FileOperation,
         _ node: inout NodeServices, _ progress: inout RequestProgress
     ) throws(Interrupt) -> FileValue {
-        try requireReceipts(operation, node)
         guard session.options.maySucceed(sender.session) else {
             throw .refusal(.permissionDenied, operation, "another token has that session")
         }

@@ -9,9 +9,6 @@ extension RemoteFileClient {
         _ restore: PathRestore, _ session: SessionContext, _ node: inout NodeServices, _ progress: inout RequestProgress
     ) throws(Interrupt) -> FileValue {
         let operation: FileOperation = .versions(.restore(restore))
-        guard progress.hasBegun(Step(.call)) || node.supports(.pathRestores) else {
-            throw .failure(node.unsupported(.pathRestores, operation: operation.name, object: operation.object))
-        }
         try awaitAllWrites(session, &node, &progress)
         let answer = try compoundOrFail(Step(.call), [.restorePath(restore)], session, operation, change: true, &node, &progress)
         // The reply does not name what has changed. Cached content stays valid, because no file is changed in place.

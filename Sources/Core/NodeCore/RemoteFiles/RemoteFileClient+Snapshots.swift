@@ -22,15 +22,6 @@ extension RemoteFileClient {
         after change: SnapshotChange?, _ session: SessionContext, _ node: inout NodeServices, _ progress: inout RequestProgress
     ) throws(Interrupt) -> SnapshotListing {
         let operation = FileOperation.versions(.snapshots(change))
-        let level: FeatureLevel =
-            switch change {
-            case nil, .take?, .scheduled?, .delete?: .snapshots
-            case .takeTemporary?, .lease?, .tick?: .snapshotLeases
-            }
-        guard node.supports(level) else {
-            if change == nil { return SnapshotListing([], fullyLeased: []) }
-            throw .failure(node.unsupported(level, operation: operation.name, object: operation.object))
-        }
         switch change {
         // Replicas cannot decode a name that is too long.
         case .take(let name, _)?, .takeTemporary(let name, _)?, .delete(let name)?:
@@ -67,7 +58,7 @@ extension RemoteFileClient {
 
     /// Runs every second.
     func renewSnapshotLeases(_ node: inout NodeServices) {
-        guard node.now.nanoseconds / 1_000_000_000 % Self.leaseRenewalSeconds == 0, node.supports(.snapshotLeases) else { return }
+        guard node.now.nanoseconds / 1_000_000_000 % Self.leaseRenewalSeconds == 0 else { return }
         var renewed: [FilesystemID: Set<VersionID>] = [:]
         for id in node.sessions.keys(where: { $0.filesystem.kind == .nfs && $0.options.version != nil }) {
             guard let session = node.sessions[id], let version = session.options.version,
@@ -97,7 +88,7 @@ extension RemoteFileClient {
         let session = SessionContext(id: SessionID(0), filesystem: filesystem, group: record.group, options: SessionOptions())
         let listing: SnapshotListing = try snapshotListing(after: nil, session, &node, &progress)
         guard listing.snapshots.contains(where: { $0.version == version }) else { throw Self.missingSnapshot(version, of: filesystem) }
-        return node.supports(.snapshotLeases) && !listing.fullyLeased.contains(version) ? record.group : nil
+        return listing.fullyLeased.contains(version) ? nil : record.group
     }
 
     private func proposeLease(_ version: VersionID, to group: GroupID, _ node: inout NodeServices, _ progress: inout RequestProgress)
@@ -111,7 +102,7 @@ extension RemoteFileClient {
     private static func missingSnapshot(_ version: VersionID, of filesystem: FilesystemID) -> Interrupt {
         .failure(
             FileFailure(
-                .invalid, operation: FileFailure.Wording.openSession, object: filesystem.description,
+                .invalid, operation: FileFailure.Step.openSession.rawValue, object: filesystem.description,
                 cause: "it has no snapshot with version \(version.rawValue)", hint: "see `atoll nfs snapshot list`"))
     }
 

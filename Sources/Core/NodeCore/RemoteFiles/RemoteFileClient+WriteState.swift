@@ -9,9 +9,6 @@ extension RemoteFileClient {
         after wanted: WriteState?, _ session: SessionContext, _ node: inout NodeServices, _ progress: inout RequestProgress
     ) throws(Interrupt) -> WriteState {
         let operation: FileOperation = .versions(.writeState(wanted))
-        guard node.supports(.cutovers) else {
-            throw .failure(node.unsupported(.cutovers, operation: operation.name, object: operation.object))
-        }
         let requests: [FileRequest] = (wanted.map { [.setWriteState($0)] } ?? []) + [.writeState]
         let answer = try compoundOrFail(Step(.call), requests, session, operation, change: wanted != nil, &node, &progress)
         guard case .bytes(let bytes)? = answer.results.last, let state = try? WriteState(xdr: bytes) else { throw .unexpected(operation) }

@@ -36,7 +36,7 @@ struct RemoteFileClient {
         _ before: SessionPredecessor, _ filesystem: FilesystemID, _ node: inout NodeServices, _ progress: inout RequestProgress
     ) throws(Interrupt) {
         guard let group = node.group(of: filesystem) else { return }
-        let fences = node.supports(.mountSteps) && !before.session.isNFSClient && node.settings.mutant != .predecessorNotFenced
+        let fences = !before.session.isNFSClient && node.settings.mutant != .predecessorNotFenced
         let body: FilesCommand.Body =
             fences ? .replaceSession(LoggedSession(node: before.node, session: before.session)) : .endSession(before.node, before.session)
         try node.proposeUnstamped(body, to: group, &progress)

@@ -53,7 +53,7 @@ enum ProgressReporter {
         _ = node.startTask(.awaitChunks(group, next.key, Array(next.value.suffix(awaitedAtOnce(node)))), within: .seconds(3_600))
     }
 
-    /// Polls until pushes or adoption have delivered all the chunks. The pause starts at 10 ms (50 ms below feature level 9), and backs off
+    /// Polls until pushes or adoption have delivered all the chunks. The pause starts at 10 ms and backs off
     /// to 5 s while no chunk arrives. A chunk that is still missing after ten polls, about 10 s, causes a survey if all nodes are up. If
     /// the survey finds it lost, it no longer holds later versions back.
     static func performAwaitChunks(
@@ -62,8 +62,7 @@ enum ProgressReporter {
     ) throws(Interrupt) {
         var left = chunks
         var round = 0
-        // Otherwise computed only if something is missing, because the request runs from its start with each answer.
-        var wanted = node.supports(.spreadContent) ? node.targets(of: group) : nil
+        let wanted = node.targets(of: group)
         while !left.isEmpty {
             // A version that is no longer kept, as in a log that is replayed, needs nothing.
             let isKept = node.groups.with(group) {
@@ -92,10 +91,9 @@ enum ProgressReporter {
                 }
             }
             // A chunk that the current placement assigns elsewhere will never arrive here.
-            if wanted == nil, !missing.isEmpty { wanted = node.targets(of: group) }
             let lost = missing.isEmpty ? [] : surveyor.lostChunks(of: group, through: version, isOverdue: round >= 10, &node)
             guard let wanted, missing.contains(where: { wanted.checks($0.id) && !lost.contains($0.id) }) else { return }
-            let isArriving = round > 0 && missing.count < left.count && node.supports(.promptProgress)
+            let isArriving = round > 0 && missing.count < left.count
             left = missing
             let later = node.groups.with(group) { $0.lag.awaited[version]?.dropLast(chunks.count) } ?? nil
             let bytes = left.reduce(0) { $0 + UInt64($1.length) } + (later ?? []).reduce(0) { $0 + UInt64($1.length) }
@@ -105,7 +103,7 @@ enum ProgressReporter {
                 _ = node.groups.update(group) { ($0.lag.awaited[version], $0.lag.isNarrowed) = (Array(later ?? []) + missing, true) }
                 return
             }
-            let pause = Duration.milliseconds(min(5_000, (node.supports(.promptProgress) ? 10 : 50) << min(round, 9)))
+            let pause = Duration.milliseconds(min(5_000, 10 << min(round, 9)))
             try node.backOff(Step(.wait, round), for: pause, &progress)
             round += 1
         }
@@ -149,7 +147,7 @@ enum ProgressReporter {
 
     /// A version is complete in a region once all its replicas there have said so, and any of them may have watchers.
     private static func announce(_ news: VolumeProgress, _ node: inout NodeServices) {
-        guard node.supports(.promptProgress), node.groups.with(news.group, { $0.lag.announced }) != news.complete else { return }
+        guard node.groups.with(news.group, { $0.lag.announced }) != news.complete else { return }
         _ = node.groups.update(news.group) { $0.lag.announced = news.complete }
         for replica in node.withRecord(of: news.group, { $0.plan.replicas }) ?? [] where replica.region == node.settings.region {
             if replica.node != node.settings.id { sendProgress([news], to: replica.node, &node) }

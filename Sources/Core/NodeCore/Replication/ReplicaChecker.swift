@@ -31,10 +31,9 @@ struct ReplicaChecker {
     }
 
     /// The check begins with the next tick.
-    mutating func request(_ group: GroupID, _ node: NodeServices) { if node.supports(.replicaChecks) { queued[group] = () } }
+    mutating func request(_ group: GroupID) { queued[group] = () }
 
     mutating func beginRound(_ node: inout NodeServices) {
-        guard node.supports(.replicaChecks) else { return }
         (lastRound, nextRound, incomplete) = (node.now, node.now + Self.interval, OrderedTable())
         for group in node.groups.keys(where: { $0.isLeader }) { queued[group] = () }
         beginChecks(&node)

@@ -2,19 +2,25 @@ import FileAPI
 import Primitives
 
 extension FileFailure {
-    init(_ code: Code, _ operation: FileOperation, _ cause: String, hint: String = "") {
-        self.init(code, operation: operation.name, object: operation.object, cause: cause, hint: hint)
+    init(_ code: Code, _ operation: FileOperation, _ cause: String, hint: String = "", reason: Reason? = nil) {
+        self.init(code, operation: operation.name, object: operation.object, cause: cause, hint: hint, reason: reason)
     }
 
     /// The same failure, for the operation that the client requested. A recall keeps the name by which it is recognised.
-    func about(_ operation: FileOperation) -> FileFailure { has(.recall) ? self : FileFailure(code, operation, cause, hint: hint) }
+    func about(_ operation: FileOperation) -> FileFailure {
+        has(.recall) ? self : FileFailure(code, operation, cause, hint: hint, reason: reason)
+    }
 
     static func unexpected(_ operation: FileOperation) -> FileFailure {
         FileFailure(.ioError, operation, "the server sent an unexpected reply")
     }
 
-    static func sessionRefused(_ code: Code, _ filesystem: FilesystemID, _ cause: String, _ hint: String) -> FileFailure {
-        FileFailure(code, operation: Wording.openSession, object: filesystem.description, cause: cause, hint: hint)
+    static func sessionRefused(_ code: Code, _ filesystem: FilesystemID, _ cause: String, _ hint: String, reason: Reason? = nil)
+        -> FileFailure
+    {
+        FileFailure(
+            code, operation: FileFailure.Step.openSession.rawValue, object: filesystem.description, cause: cause, hint: hint, reason: reason
+        )
     }
 }
 

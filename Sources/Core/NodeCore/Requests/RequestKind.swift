@@ -88,7 +88,7 @@ enum AdmissionWork {
 extension RequestKind {
     var name: String {
         switch self {
-        case .open: FileFailure.Wording.openSession
+        case .open: FileFailure.Step.openSession.rawValue
         case .operation(_, _, let operation, _): operation.name
         case .catalog(_, _, let operation): operation
         case .compound: "compound"

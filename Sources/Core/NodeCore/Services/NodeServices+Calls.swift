@@ -66,11 +66,11 @@ extension NodeServices {
         }
         let isTimed: Bool =
             switch body {
-            case .propose, .compound: call.isTimed && supportsTiming(destination)
+            case .propose, .compound: call.isTimed
             default: false
             }
         var message: Message = isTimed ? .tellingCall(id, body) : .call(id, body)
-        if call.isChange, speaks(Message.expiryVersion, with: destination) {
+        if call.isChange {
             message = .expiringCall(id, body, expiry: call.expiry(at: destination, now: now, civil: wallTime), isTimed: isTimed)
         }
         if isWideArea(destination) {
@@ -80,14 +80,6 @@ extension NodeServices {
         send(message, to: destination, about: call.group, lane: attachment == nil ? .control : .bulk, attachment: attachment?.buffer)
     }
 
-    /// Whether both nodes know the messages that request and carry a breakdown of time. An older version cannot decode them.
-    func supportsTiming(_ peer: NodeID) -> Bool { speaks(Message.tellingVersion, with: peer) }
-
-    /// Whether both this node and `peer` are known to speak this version of the wire protocol.
-    func speaks(_ version: UInt32, with peer: NodeID) -> Bool {
-        [settings.id, peer].allSatisfy { swim.member($0).map { $0.facts.wireVersion >= version } ?? false }
-    }
-
     /// The time after which a call is resent although no other leader is known (`queryLeaders`). It is generous, because resending bytes
     /// makes a slow link slower.
     private func answerTimeout(_ destination: NodeID, _ call: OutgoingCall) -> Duration {
@@ -95,8 +87,8 @@ extension NodeServices {
         switch call.body {
         case .propose: return .milliseconds(1_500) + roundTrip * 4
         // A commit may wait for a relayed push. A duplicate joins the transfers of the first call.
-        case .bring where supports(.spreadContent): return .seconds(1 << min(call.attempts, 6)) + roundTrip * 4
-        case .awaitApplied, .bring, .content, .digest: return .seconds(60)
+        case .bring: return .seconds(1 << min(call.attempts, 6)) + roundTrip * 4
+        case .awaitApplied, .content, .digest: return .seconds(60)
         case .clone: return .seconds(600)
         case .compound, .verdict: return .seconds(5) + roundTrip * 8
         }
@@ -125,13 +117,13 @@ extension NodeServices {
 
     /// Call when a connection to or from the peer opens: until then, calls or their answers were dropped.
     mutating func resendCalls(to peer: NodeID) {
-        calls.resend(to: peer, withTransfers: supports(.spreadContent))
+        calls.resend(to: peer)
         if !clock.hasAnswer { queryClocks(connected: peer) }
     }
 
     // MARK: Answers to our calls
 
-    /// `timing` is the peer's breakdown of its time, if one was requested and the peer supports it.
+    /// `timing` is the peer's breakdown of its time, if one was requested.
     mutating func received(_ answer: Answer, to id: CallID, from: NodeID, attachment: Payload?, timing: [TimePart]? = nil) {
         if acceptClockAnswer(answer, to: id, from: from) { return }
         if calls.acceptQueryAnswer(id, answer, now: now) { return }

@@ -101,30 +101,24 @@ extension NodeServices {
     /// Whether every node can apply the commands of `level`.
     func supports(_ level: FeatureLevel) -> Bool { featureLevel >= level }
 
-    /// The error for an operation that needs a higher feature level than the cluster has. It names the nodes to upgrade.
-    func unsupported(_ level: FeatureLevel, operation: String, object: String) -> FileFailure {
-        let older: [String] = catalog.nodes.values.filter { $0.state != .removed && $0.featureLevel < level }.map(\.name)
-        var names = older.isEmpty ? "a node" : older.prefix(8).joined(separator: ", ")
-        if older.count > 8 { names += " and \(older.count - 8) more" }
-        let verb = older.count > 1 ? "run" : "runs"
-
+    /// The answer to requests while the cluster `isBelowFloor`. It names the nodes to upgrade.
+    func refusalBelowFloor(_ operation: String) -> FileFailure? {
+        guard isBelowFloor else { return nil }
+        // Without a majority, the catalog cannot record the nodes that have started.
+        func isUpgraded(_ id: NodeID) -> Bool {
+            id == settings.id || swim.member(id).map { $0.status.isPresent && $0.facts.softwareVersion == Release.number } == true
+        }
+        let awaited: [String] = catalog.nodesBelowFloor.filter { !isUpgraded($0.id) }.map(\.name)
+        guard !awaited.isEmpty else {
+            return FileFailure(
+                .unavailable, operation: operation, object: "cluster", cause: "its upgrade to atoll \(Release.number) is finishing",
+                hint: "try again")
+        }
+        let names = awaited.prefix(8).joined(separator: ", ") + (awaited.count > 8 ? " and \(awaited.count - 8) more" : "")
         return FileFailure(
-            .notSupported, operation: operation, object: object,
-            cause: "it needs feature level \(level), and \(names) \(verb) an older version", hint: "upgrade every node")
-    }
-
-    /// Refuses a catalog command that the cluster's feature level does not include.
-    func refuseUnsupported(_ action: CatalogAction) -> FileFailure? {
-        let needs: (level: FeatureLevel, object: String)? =
-            switch action {
-            case .undeleteFilesystem, .emptyTrash, .scheduleSnapshots: (.trash, "catalog")
-            case .takeName: (.cutovers, "catalog")
-            case .setRegions: (.regionScopes, "regions")
-            case .createFilesystem(let wanted) where wanted.policy.scope != .everywhere: (.regionScopes, "regions")
-            default: nil
-            }
-        guard let needs, !supports(needs.level) else { return nil }
-        return unsupported(needs.level, operation: action.operation, object: needs.object)
+            .unavailable, operation: operation, object: "cluster",
+            cause: "it is waiting for \(names) to start with atoll \(Release.number)",
+            hint: "install that release on every node and start them all; remove a lost node with `atoll node remove NODE --force`")
     }
 
     func refusalOfRegion(_ group: GroupID, _ operation: String) -> FileFailure {
@@ -165,8 +159,8 @@ extension NodeServices {
     /// Whether a rebuilt replica of the catalog is still catching up. Its old plans must not start or delete any replica.
     var isRebuildingCatalog: Bool { groups.with(.catalog) { $0.lag.isReplaying } ?? false }
 
-    /// Whether the group is a volume whose content is on all nodes of a region.
-    func isSpread(_ group: GroupID) -> Bool { supports(.spreadContent) && withRecord(of: group) { $0.kind } == .volume }
+    /// Whether the group is a volume, whose content is on all nodes of a region.
+    func isSpread(_ group: GroupID) -> Bool { withRecord(of: group) { $0.kind } == .volume }
 
     func scope(of group: GroupID) -> RegionScope { withRecord(of: group) { $0.policy.scope } ?? .everywhere }
 

@@ -30,8 +30,7 @@ extension NodeServices {
         }
         for peer in references where peer == connected || clock.isQueryDue(peer, now: now) {
             let (id, call) = (clock.beginQuery(peer, now: now), Call.leader(.catalog))
-            let expired = Message.expiringCall(id, call, expiry: WallTime(nanoseconds: 0), isTimed: false)
-            let message: Message = speaks(Message.expiryVersion, with: peer) ? expired : .call(id, call)
+            let message = Message.expiringCall(id, call, expiry: WallTime(nanoseconds: 0), isTimed: false)
             send(message, to: peer, about: .catalog)
         }
     }

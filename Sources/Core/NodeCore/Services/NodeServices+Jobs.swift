@@ -36,7 +36,7 @@ extension NodeServices {
 
     func isLarge(_ payload: [UInt8], for id: GroupID) -> Bool {
         groups.with(id) { group in
-            if group.version == VersionID(0), SeedName(in: payload) != nil { return true }
+            if group.version == VersionID(0), CloneImageName(in: payload) != nil { return true }
             let limit = jobRecords(inTreeOf: group.records)
             if group.hasUploads || group.filesystem?.kind == .volume {
                 return group.machine.files?.isLarge(payload, records: limit) == true

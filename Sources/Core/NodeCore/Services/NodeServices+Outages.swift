@@ -56,6 +56,6 @@ extension NodeServices {
         FileFailure(
             .busy, operation: "use", object: "'\(record.label)'",
             cause: "it is still being cloned from \(record.options.origin?.description ?? "its source")",
-            hint: "try again; if this persists, delete it and clone again")
+            hint: "try again; if this persists, delete it and clone again", reason: .beingCloned)
     }
 }

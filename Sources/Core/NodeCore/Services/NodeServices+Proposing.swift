@@ -9,7 +9,7 @@ extension NodeServices {
     mutating func propose(_ group: GroupID, _ envelope: [UInt8], answering who: ProposalTable.Proposer, before deadline: Instant? = nil) {
         guard groups.leads(group) else { return answerProposer(who, .notLeader(groups.leader(of: group))) }
         if let deadline, deadline <= now { return answerProposer(who, .expired(wallTime)) }
-        if let answer = SeedExchange.postpone(envelope, for: group, by: who, &self) { return answerProposer(who, answer) }
+        if let answer = CloneImageExchange.postpone(envelope, for: group, by: who, &self) { return answerProposer(who, answer) }
         if isLarge(envelope, for: group) { return beginInspection(of: envelope, for: group, by: who, before: deadline) }
         if let refusal = screen(envelope, for: group) { return answerProposer(who, refusal) }
         appendProposal(envelope, to: group, answering: who)
@@ -52,7 +52,7 @@ extension NodeServices {
             let opened = groups.with(group) { $0.applied } ?? .max
             proposers.beginClient(client, of: group, opened: opened, at: time)
         }
-        return proposers.makeStamp(group, at: time, sparesRecentClients: supports(.clockTolerantStamps))
+        return proposers.makeStamp(group, at: time)
     }
 
     /// If the log has forgotten this node's client id, the next change begins a new one.

@@ -44,7 +44,7 @@ extension NodeServices {
         case .content(let group, let request): serve(id, from: from, as: .content(from: from, id, group, request))
         case .digest(let group, let index):
             serveDigest(RemoteWait(group: group, index: index, node: from, call: id, deadline: now + ReplicaCheck.timeout))
-        case .renew, .progress, .verdict, .seed: preconditionFailure("NodeState dispatches these calls")
+        case .renew, .progress, .verdict, .image: preconditionFailure("NodeState dispatches these calls")
         case .leader(let group):
             // See `queryClocks`. The uncorrected time keeps the peers' votes independent.
             if let deadline, deadline <= now { return answer(id, to: from, .expired(clock.localTime(at: now))) }
@@ -76,13 +76,8 @@ extension NodeServices {
             received(answer, to: id, from: node, attachment: attachment, timing: timing)
             return
         }
-        // The caller may have been downgraded to an older version.
-        var answer = answer
-        if case .compound(let results) = answer, !speaks(Message.birthVersion, with: node) {
-            answer = .compound(results.map(\.withoutBirth))
-        }
-        if case .expired = answer, !speaks(Message.expiryVersion, with: node) { answer = .notLeader(nil) }
-        let message: Message = timing.flatMap { supportsTiming(node) ? .tellingAnswer(id, answer, $0) : nil } ?? .answer(id, answer)
+        let answer = answer.encodingReasons(supports(.failureReasons))
+        let message: Message = timing.map { .tellingAnswer(id, answer, $0) } ?? .answer(id, answer)
         var lane: Lane = attachment == nil ? .control : .bulk
         // The result of a large commit must not delay heartbeats.
         if case .applied(_, let result) = answer, isLarge(result: result) { lane = .bulk }

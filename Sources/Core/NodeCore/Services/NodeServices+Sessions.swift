@@ -39,9 +39,9 @@ extension NodeServices {
             let isInTrash = catalogRecord(filesystem)?.deletion != nil
             throw .sessionRefused(
                 .notFound, filesystem, "no such \(filesystem.kind.noun)",
-                isInTrash ? filesystem.undeleteHint : "it may have been deleted; list what exists")
+                isInTrash ? filesystem.undeleteHint : "it may have been deleted; list what exists", reason: isInTrash ? .inTrash : nil)
         }
-        guard serves(record) else { throw refusalOfRegion(record.group, FileFailure.Wording.openSession) }
+        guard serves(record) else { throw refusalOfRegion(record.group, FileFailure.Step.openSession.rawValue) }
         // Serial numbers in ids with an owner wrap around, and a long-lived session may still have this one.
         while sessions[identifiers.nextSession(owner: options.owner)] != nil { identifiers.advanceSession() }
         var options = options
@@ -66,11 +66,13 @@ extension NodeServices {
         guard let session = sessions[id] else {
             throw .failure(
                 FileFailure(
-                    .badHandle, operation: operation.name, object: "session \(id.rawValue)", cause: "it has ended", hint: "open a new one"))
+                    .badHandle, operation: operation.name, object: "session \(id.rawValue)", cause: "it has ended", hint: "open a new one",
+                    reason: .sessionEnded))
         }
         func deleted() -> Interrupt {
             let hint = session.isDeleted ? "open a new session if it was recreated with the same name" : session.filesystem.undeleteHint
-            return .refusal(.stale, operation, "the \(session.filesystem.kind.noun) has been deleted", hint: hint)
+            let cause = "the \(session.filesystem.kind.noun) has been deleted"
+            return .failure(FileFailure(.stale, operation, cause, hint: hint, reason: session.isDeleted ? nil : .inTrash))
         }
         guard !session.isDeleted else { throw deleted() }
         // Requests that wait for others end at once. Any other request in flight finishes, because the session may be used again.

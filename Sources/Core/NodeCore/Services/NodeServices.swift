@@ -19,6 +19,9 @@ struct NodeServices {
     private(set) var swim: SWIMState
     /// The catalog's nodes, copied when they change.
     private(set) var directory = OrderedTable<NodeID, NodeRecord>()
+    /// Whether the catalog lists a node that has not started with a release at `FeatureLevel.floor` or above. Such a node might not
+    /// understand this one, so no file system's replica runs, and the node only keeps the catalog and declares its level.
+    private(set) var isBelowFloor = false
 
     /// The host's array while an event is handled. Parts only append to it, and only add to the counters.
     var effects: [Effect] = []
@@ -62,6 +65,7 @@ struct NodeServices {
     mutating func nextRandom() -> UInt64 { generator.next() }
     mutating func handleGossip(_ event: SWIMEvent, into out: inout [SWIMEffect]) { swim.handle(event, now: now, into: &out) }
     mutating func copyNodes(of state: CatalogState) {
+        isBelowFloor = state.featureLevel < .floor
         for (id, record) in state.nodes where directory[id] != record { directory[id] = record }
     }
 

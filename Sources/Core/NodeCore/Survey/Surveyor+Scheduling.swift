@@ -17,12 +17,8 @@ extension Surveyor {
         }
     }
 
-    /// Returns whether `gossipLabels` has changed.
-    mutating func noteCorruption(_ node: NodeServices) -> Bool {
-        guard node.supports(.contentSurveys) else { return false }
-        corruptionFoundAt = node.now
-        return true
-    }
+    /// It changes `gossipLabels`.
+    mutating func noteCorruption(_ node: NodeServices) { corruptionFoundAt = node.now }
 
     /// For this node's gossip.
     var gossipLabels: [MemberLabel] {
@@ -70,7 +66,7 @@ extension Surveyor {
     }
 
     mutating func requestSurvey(of group: GroupID, _ node: inout NodeServices) {
-        guard node.supports(.contentSurveys), node.groups.contains(group) else { return }
+        guard node.groups.contains(group) else { return }
         requested[group] = true
         continueSurveys(&node)
     }
@@ -83,7 +79,7 @@ extension Surveyor {
             request.map { found.began >= $0.time && version <= $0.version } == true ? found : nil
         }
         let isPending = requested.contains(group) || running.contains(group)
-        if isOverdue, !isPending, found.map({ $0.repeatAt <= node.now }) ?? true, node.supports(.contentSurveys),
+        if isOverdue, !isPending, found.map({ $0.repeatAt <= node.now }) ?? true,
             node.swim.absentMembers.isEmpty
         {
             let time = node.now
@@ -95,7 +91,7 @@ extension Surveyor {
 
     /// Runs every second.
     mutating func scheduleSurveys(_ node: inout NodeServices) {
-        guard node.now.nanoseconds / 1_000_000_000 % 5 == 0, node.supports(.contentSurveys) else { return }
+        guard node.now.nanoseconds / 1_000_000_000 % 5 == 0 else { return }
         let mark = corruptionMark(node)
         due = node.groups.keys(where: { $0.isLeader && $0.filesystem != nil }).filter { group in
             guard let last = contentFindings(of: group, node) else { return true }

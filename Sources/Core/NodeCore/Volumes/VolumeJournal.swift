@@ -195,7 +195,8 @@ extension VolumeSession {
         throws(FileFailure) -> VolumeSession
     {
         func refuse(_ code: FileFailure.Code, _ cause: String, _ hint: String) -> FileFailure {
-            FileFailure(code, operation: FileFailure.Wording.openSession, object: "journal of staged changes", cause: cause, hint: hint)
+            FileFailure(
+                code, operation: FileFailure.Step.openSession.rawValue, object: "journal of staged changes", cause: cause, hint: hint)
         }
         var options = options
         var pairs: [SessionNumbers.Pair] = []

@@ -14,8 +14,7 @@ struct VolumeSession {
     /// What `base` is made of, and the volume's numbers for what the session has published without moving.
     var origin: SnapshotOrigin
     var published = PublishedObjects()
-    /// How the commit in progress encodes its change set.
-    var commitForm = VolumeChanges.Form.original
+    /// Whether the commit in progress sends only the changed extents of files.
     var sendsPatches = false
     /// Changes applied to `staged` since the snapshot.
     var changes: UInt64 = 0
@@ -33,8 +32,6 @@ struct VolumeSession {
     var lastCommit = Instant.zero
     /// Parts of a commit may lie in the log.
     var hasUpload = false
-    /// Changes of others that lost to what was staged while a commit was on its way.
-    var overtaken: [ConflictRecord] = []
     /// Where the session keeps numbers (`SessionOptions.keepsNumbers`).
     var numbers: SessionNumbers?
     /// Numbers that stand for what a file was when its session moved on, while it is open.
@@ -65,13 +62,7 @@ struct VolumeSession {
         guard let wanted = options.version else {
             version = options.startsAt ?? state.version
             origin = SnapshotOrigin(version: version)
-            var rebuilt: NamespaceTree?
-            if let wanted = options.origin, !wanted.ownVersions.isEmpty {
-                // `version` itself would show the commits of others, on which the client's staged changes were not made.
-                guard wanted.last == version, let tree = try? state.tree(at: wanted.version, adding: wanted.ownVersions) else { return nil }
-                (rebuilt, origin) = (tree, wanted)
-            }
-            guard let tree = rebuilt ?? (version == state.version ? state.tree : try? state.tree(at: version)) else { return nil }
+            guard let tree = version == state.version ? state.tree : try? state.tree(at: version) else { return nil }
             base = tree
             staged = state.session(on: tree)
             return
@@ -107,12 +98,7 @@ struct VolumeSession {
 
     /// The change set that publishes `tree`. `latest` is the newest tree of the volume on this node.
     func changeSet(to tree: NamespaceTree, latest: NamespaceTree?) -> VolumeChanges {
-        var changes: VolumeChanges =
-            published.isEmpty && origin.ownVersions.isEmpty && commitForm != .byPath
-            ? .between(base: base, staged: tree, version: version, form: commitForm)
-            : published.changes(base: base, staged: tree, version: version, latest: latest ?? base, form: commitForm)
-        // Stable numbers prove that the cluster's level allows the incremental form, even if this node's catalog lags behind.
-        if changes.form == .original, changes.refersToStableNumbers { changes.form = .incremental }
+        var changes = published.changes(base: base, staged: tree, version: version, latest: latest ?? base)
         if sendsPatches, let latest { changes.patchContent(against: latest) }
         return changes
     }

@@ -127,8 +127,7 @@ extension VolumeSessions {
     /// `SessionStatus.hasRoom`.
     func hasRoom(_ session: SessionContext, _ node: NodeServices) -> Bool {
         let (bytesNeeded, filesNeeded, diskNeeded): (UInt64, UInt64, UInt64) = (256 << 20, 50_000, 1 << 30)
-        // A mount relies on stable inode numbers to send its queue to another node after a failover.
-        guard node.supports(.incrementalCommits), !session.options.readOnly, session.options.version == nil,
+        guard !session.options.readOnly, session.options.version == nil,
             let used = clients.with(session.id, { $0.volume.staged.statistics }) ?? nil,
             let quota = node.groups.with(session.group, { $0.machine.files?.namespace.settings }) ?? nil
         else { return false }
@@ -144,7 +143,7 @@ extension NodeServices {
     /// Equal for large replicas that share pages because they are clones of each other. What they no longer share is not counted, so
     /// it is nil unless the host measures the memory.
     func pageFamily(of group: GroupID) -> UInt64? {
-        guard memory.isMeasured, groups.with(group, { $0.records >= settings.largeChangeRecords }) == true, supports(.storedPages) else {
+        guard memory.isMeasured, groups.with(group, { $0.records >= settings.largeChangeRecords }) == true else {
             return nil
         }
         return groups.with(group) { $0.salt } ?? nil

@@ -192,8 +192,6 @@ extension VolumeSessions {
         if VolumeCommitter.writeRefusal(session, on: volume.version, node) != nil { status.hasRoom = false }
         status.mayBeStale = client.mayBeStale(node)
         status.wantsCheckpoint = SessionResumer.wantsCheckpoint(session, self, node)
-        status.acceptsLargeFills = volume.numbers != nil && node.supports(.largeFills)
-        status.acceptsMountSteps = volume.numbers != nil && node.supports(.mountSteps)
         return status
     }
 

@@ -70,7 +70,8 @@ struct VolumeSessions {
             guard options.startsAt == nil || wanted <= files.namespace.version else {
                 throw refuse(.unavailable, "version \(wanted) has not reached this node yet", "try again")
             }
-            throw refuse(.notFound, "version \(wanted) is not kept", FileFailure.Wording.seeHistory)
+            throw .sessionRefused(
+                .notFound, record.id, "version \(wanted) is not kept", FileFailure.ReleasedText.seeHistory, reason: .versionNotKept)
         }
         volume.lastCommit = node.now
         if options.keepsSnapshot { volume.startStableNumbers(session.id, on: node.settings.id, at: node.wallTime) }

@@ -23,8 +23,6 @@ final class EarlyReads: Sendable {
     private struct State {
         /// By open file, with the `Node.content` that they are valid for.
         var reads: [UInt64: (read: Read, content: UInt64)] = [:]
-        /// Whether the session accepts `readFiles`; nil until the node has said.
-        var isSupported: Bool?
     }
 
     /// The largest file that is read early, and the number of open files above which none is. Together they bound the memory.
@@ -41,7 +39,7 @@ final class EarlyReads: Sendable {
 
     /// Starts the read, unless the file is large or the kernel may have its pages.
     func begin(_ number: UInt64) -> Read? {
-        guard limit > 0, state.withLock({ $0.isSupported != false }) else { return nil }
+        guard limit > 0 else { return nil }
         let found = inodes.with { table -> (Read, Node)? in
             guard table.opens.files.count < Self.openLimit, let node = table[number], node.cachedChange == nil, node.opens == 1,
                 let known = node.newest, known.size == node.size, (1...limit).contains(node.size)
@@ -90,19 +88,10 @@ final class EarlyReads: Sendable {
 
     /// A failure is not reported: the program's own read then goes to the node.
     private func readWhole(_ path: FilePath) async -> ByteBuffer? {
-        do throws(FileFailure) {
-            if state.withLock({ $0.isSupported }) == nil {
-                guard case .session(let status) = try await calls.ask(.sessionStatus) else { return nil }
-                state.withLock { $0.isSupported = status.acceptsBatches }
-                guard status.acceptsBatches else { return nil }
-            }
-            let reply = try await calls.session.perform(.readFiles([path]), payload: nil)
-            guard case .slices(let slices) = reply.outcome.value, let slice = slices.first ?? nil, let data = reply.data else { return nil }
-            return data.getSlice(at: data.readerIndex + Int(slice.offset), length: Int(slice.length))
-        } catch {
-            // The session may have moved to an older node.
-            if error.code == .invalid || error.code == .notSupported { state.withLock { $0.isSupported = nil } }
-            return nil
-        }
+        guard let reply = try? await calls.session.perform(.readFiles([path]), payload: nil),
+            case .slices(let slices) = reply.outcome.value,
+            let slice = slices.first ?? nil, let data = reply.data
+        else { return nil }
+        return data.getSlice(at: data.readerIndex + Int(slice.offset), length: Int(slice.length))
     }
 }

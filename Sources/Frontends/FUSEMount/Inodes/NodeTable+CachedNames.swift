@@ -40,22 +40,15 @@ extension NodeTable {
 
     /// `reported` is nil if the change has failed.
     mutating func endChange(of paths: [FilePath], in changing: [UInt64], reported: [DirectoryChange]?) {
-        if reported?.isEmpty == false { isToldOfChanges = true }
         for report in reported ?? [] {
             guard let number = number(of: report.directory) else { continue }
             let known = cachedNames[number]?.change ?? 0
             if report.before > known { expireCachedNames(in: number) }
             cachedNames[number, default: CachedNames()].change = max(known, report.after)
         }
-        if reported?.isEmpty == true, isToldOfChanges {
+        if reported?.isEmpty == true {
             // The reply was lost, and a receipt does not say what preceded the change.
             for path in paths where path.name != nil { if let number = number(of: path.base) { expireCachedNames(in: number) } }
-        } else if reported?.isEmpty == true {
-            // Below feature level 20 the next change attribute counts as the result of this change.
-            for number in changing {
-                cachedNames[number]?.change = 0
-                cachedNames[number]?.seen = 0
-            }
         }
         for number in changing {
             cachedNames[number]?.ownChanges -= 1

@@ -240,7 +240,8 @@ extension NodeTable {
         guard let node = nodes[number], node.opens > 0, node.failure == nil else { return }
         if !isReported, opens.losses.count < OpenFileTable.lossLimit {
             let object = path(number) ?? failure.object
-            let named = FileFailure(failure.code, operation: "write", object: object, cause: failure.cause, hint: failure.hint)
+            let named = FileFailure(
+                failure.code, operation: "write", object: object, cause: failure.cause, hint: failure.hint, reason: failure.reason)
             opens.losses[number] = OpenFileTable.Loss(failure: named)
         }
         if let writer = node.writer { effects.append(.abandon(writer)) }

@@ -77,7 +77,7 @@ final class NetworkLocks: FileLocks {
         do throws(FileFailure) {
             try await handles.writer.flush(number)
             var (attributes, asked) = (try? granted.attributes(), asked)
-            // An older node sends no attributes, and a flush outdates them.
+            // A flush outdates the grant's attributes.
             if attributes == nil || inodes[number]?.changedHere ?? 0 > asked {
                 asked = inodes.tick()
                 attributes = try await calls.stat(number)
@@ -180,13 +180,7 @@ struct LockHandles: Sendable {
     let writer: FileWriter
 
     func open(_ number: UInt64) async throws(FileFailure) -> HandleID {
-        do throws(FileFailure) {
-            return try await calls.perform(on: number) { .mount(.openLockOwner($0.base)) }.opened().handle
-        } catch {
-            // An older node does not know that step.
-            guard error.isRefusal else { throw error }
-        }
-        return try await calls.perform(on: number) { .open(path: $0, mode: .read) }.opened().handle
+        try await calls.perform(on: number) { .mount(.openLockOwner($0.base)) }.opened().handle
     }
 
     func test(_ handle: HandleID, _ range: LockRange, exclusive: Bool) async throws(FileFailure) -> RangeLock? {

@@ -161,7 +161,7 @@ final class VolumeLocks: FileLocks {
         guard !options.refusesLocks else { throw .refused(.notSupported, "lock", "a volume has no locks that hold between hosts") }
         guard let node = inodes[key.node] else { throw .refused(.stale, "lock", "unknown FUSE node id \(key.node)") }
         var file = node.use.identity ?? node.inode.committed
-        if node.inode.rawValue >> 62 == 1, node.use.identity == nil, calls.session.snapshot.acceptsMountSteps {
+        if node.inode.rawValue >> 62 == 1, node.use.identity == nil {
             let step = MountStep.identify(node.inode, view: UInt64(try await calls.resolved(key.node).snapshot.view))
             guard case .position(let number) = try await calls.ask(.mount(step)) else { throw FileValue.unexpected }
             file = InodeID(number)

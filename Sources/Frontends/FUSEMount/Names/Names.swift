@@ -160,7 +160,7 @@ struct Names: Sendable {
             try await policy.unlink(to, replacingBy: from, if: known)
         } else {
             await closes.awaitWriters()
-            try await calls.perform(on: [from.parent, to.parent], object: moved?.inode) { nodes in
+            try await calls.perform(on: [from.parent, to.parent]) { nodes in
                 let (source, target) = (nodes[0].path.appending(from.name), nodes[1].path.appending(to.name))
                 return known.guarding(flags == exchange ? .exchange(source, target) : .rename(from: source, to: target, noReplace: true))
             }

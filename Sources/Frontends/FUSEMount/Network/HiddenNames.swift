@@ -48,11 +48,11 @@ final class HiddenNames: Sendable {
             guard error.code == .notFound, source != nil else { throw error }
         }
         if let open, open.failure != nil, source == nil || open.inode != object {
-            try await calls.unlink(place, replacingBy: source, object: object, wrap: known.guarding)
+            try await calls.unlink(place, replacingBy: source, wrap: known.guarding)
             return inodes.with { $0.didRemoveOpenFile(open.number) }
         }
         guard let open, source == nil || open.inode != object else {
-            do throws(FileFailure) { try await calls.unlink(place, replacingBy: source, object: object, wrap: known.guarding) } catch {
+            do throws(FileFailure) { try await calls.unlink(place, replacingBy: source, wrap: known.guarding) } catch {
                 // The last close was quicker to remove it.
                 guard error.code == .notFound, source == nil, place.name.starts(with: Self.prefix) else { throw error }
             }
@@ -61,7 +61,7 @@ final class HiddenNames: Sendable {
         let directory = try await calls.resolved(place.parent).path
         let hidden = directory.appending(Self.newName())
         guard source != nil else {
-            try await calls.ask(known.guarding(.rename(from: directory.appending(place.name), to: hidden, noReplace: true)), of: object)
+            try await calls.ask(known.guarding(.rename(from: directory.appending(place.name), to: hidden, noReplace: true)))
             return await hide(open.number, as: hidden)
         }
         // A link, so that the name is never without a file.
@@ -70,7 +70,7 @@ final class HiddenNames: Sendable {
             throw error
         }
         await hide(open.number, as: hidden)
-        do throws(FileFailure) { try await calls.unlink(place, replacingBy: source, object: object, wrap: known.guarding) } catch {
+        do throws(FileFailure) { try await calls.unlink(place, replacingBy: source, wrap: known.guarding) } catch {
             if let hidden = inodes.with({ $0.unhide(open.number) }) { await remove(hidden) }
             throw error
         }

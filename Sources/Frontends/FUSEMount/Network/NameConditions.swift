@@ -13,7 +13,7 @@ struct NameConditions {
 
     /// Call before the request first waits, while the table still agrees with the kernel.
     init(moving: [Place], removing removed: Place?, _ calls: SessionCalls, _ inodes: Inodes) throws(FileFailure) {
-        guard calls.session.snapshot.checksNames else { return }
+        guard calls.volume == nil else { return }
         conditions = try inodes.with { table throws(FileFailure) in
             var found: [NameCondition] = []
             for place in moving + (removed.map { [$0] } ?? []) {

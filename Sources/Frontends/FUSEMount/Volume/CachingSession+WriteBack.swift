@@ -29,10 +29,7 @@ extension CachingSession {
         var (needsStatus, hasRoom, isFull) = state.withLock { ($0.burst.begin(now: .now), $0.burst.hasRoom, $0.queue.isFull) }
         if needsStatus, case .session(let status) = try await forward(.sessionStatus).outcome.value {
             hasRoom = status.hasRoom
-            state.withLock { state in
-                state.burst.hasRoom = status.hasRoom
-                if status.acceptsLargeFills { state.queue.fileLimit = ChangeBatch.mountFileLimit }
-            }
+            state.withLock { $0.burst.hasRoom = status.hasRoom }
         }
         guard hasRoom else { return nil }
         if isFull { try await drain() }

@@ -1,7 +1,7 @@
 package import FileAPI
 package import FileService
 package import NIOCore
-package import Primitives
+import Primitives
 import Synchronization
 
 /// A volume's session, with the requests that small files cost taken out (docs/internals/mount.md#volume-cache).
@@ -73,22 +73,18 @@ package final class CachingSession: MountableSession {
     }
 
     package func perform(_ operation: FileOperation, payload: ByteBuffer?) async throws(FileFailure) -> FileReply {
-        try await perform(operation, payload: payload, object: nil)
-    }
-
-    package func perform(_ operation: FileOperation, payload: ByteBuffer?, object: InodeID?) async throws(FileFailure) -> FileReply {
-        try await route(operation, payload: payload, object: object, in: current)
+        try await route(operation, payload: payload, in: current)
     }
 
     /// Performs an operation on exactly this snapshot. It fails with `FileFailure.moved` if that is not the present one.
-    func perform(_ operation: FileOperation, payload: ByteBuffer?, object: InodeID?, in snapshot: Snapshot) async throws(FileFailure)
+    func perform(_ operation: FileOperation, payload: ByteBuffer?, in snapshot: Snapshot) async throws(FileFailure)
         -> FileReply
     {
         // The session keeps the content of a file that is open for reading, so such a read is exact in any case.
         if let handle = operation.readHandle, let real = realReader(handle) { return try await read(operation, through: real) }
         guard current == snapshot else { throw .moved(operation) }
         let reply: FileReply
-        do throws(FileFailure) { reply = try await route(operation, payload: payload, object: object, in: snapshot) } catch {
+        do throws(FileFailure) { reply = try await route(operation, payload: payload, in: snapshot) } catch {
             throw !operation.isChange && error.isRefusal && current != snapshot ? .moved(operation) : error
         }
         guard !operation.isChange, current != snapshot else { return reply }
@@ -109,7 +105,7 @@ package final class CachingSession: MountableSession {
     }
 
     /// Whether the node may still have this snapshot.
-    func hasView(_ snapshot: Snapshot) -> Bool { inner.snapshot.acceptsMountSteps && snapshot.losses == current.losses }
+    func hasView(_ snapshot: Snapshot) -> Bool { snapshot.losses == current.losses }
 
     /// The node's handle of a file that is open only for reading, if it has one.
     private func realReader(_ handle: HandleID) -> HandleID? {
@@ -123,7 +119,7 @@ package final class CachingSession: MountableSession {
         try await inner.perform(operation.with(handle: real), payload: nil)
     }
 
-    private func route(_ operation: FileOperation, payload: ByteBuffer?, object: InodeID?, in snapshot: Snapshot) async throws(FileFailure)
+    private func route(_ operation: FileOperation, payload: ByteBuffer?, in snapshot: Snapshot) async throws(FileFailure)
         -> FileReply
     {
         let (isCaching, view) = (isCaching, UInt64(snapshot.view))
@@ -138,10 +134,10 @@ package final class CachingSession: MountableSession {
             fallthrough
         case .locate(.range(let handle, _)):
             let read = operation.with(handle: try await realHandle(handle, in: snapshot))
-            return try await inner.perform(read, payload: nil, object: nil, inView: view)
+            return try await inner.perform(read, payload: nil, inView: view)
         case .write(let handle, let offset):
             let write = FileOperation.write(handle: try await realHandle(handle), offset: offset)
-            return try await inner.perform(write, payload: payload, object: nil, inView: view)
+            return try await inner.perform(write, payload: payload, inView: view)
         case .flush(let handle): return try await forward(.flush(handle: try await realHandle(handle)))
         case .sync(let handle): return try await forward(.sync(handle: try await realHandle(handle)))
         case .close(let handle, let abandon): return try await close(handle, abandon: abandon)
@@ -154,7 +150,7 @@ package final class CachingSession: MountableSession {
 
         default: break
         }
-        return operation.isChange ? try await forwardChange(operation, object: object, view: view) : try await forward(operation)
+        return operation.isChange ? try await forwardChange(operation, view: view) : try await forward(operation)
     }
 
     package func persist() async throws(FileFailure) { try await inner.persist() }
@@ -258,16 +254,16 @@ package final class CachingSession: MountableSession {
         try await drain()
         guard operation.readsView else { return try await inner.perform(operation, payload: nil) }
         // The cache must not learn from a view that it does not know of.
-        return try await inner.perform(operation, payload: nil, object: nil, inView: UInt64(current.view))
+        return try await inner.perform(operation, payload: nil, inView: UInt64(current.view))
     }
 
     /// Sends a change, and keeps the objects that it may affect out of the cache meanwhile.
-    private func forwardChange(_ operation: FileOperation, object: InodeID?, view: UInt64) async throws(FileFailure) -> FileReply {
+    private func forwardChange(_ operation: FileOperation, view: UInt64) async throws(FileFailure) -> FileReply {
         let change = state.withLock { ForwardedChange(operation.unwrapped, &$0.cache) }
         do throws(FileFailure) {
             try await drain()
             try requireNoLoss()
-            let reply = try await inner.perform(operation, payload: nil, object: object, inView: view)
+            let reply = try await inner.perform(operation, payload: nil, inView: view)
             state.withLock { state in
                 change.end(reply.outcome.value, &state.cache)
                 if case .opened(let handle, let file) = reply.outcome.value { state.addWriter(handle, of: file.inode) }
@@ -285,7 +281,7 @@ package final class CachingSession: MountableSession {
     func realHandle(_ handle: HandleID, in snapshot: Snapshot? = nil) async throws(FileFailure) -> HandleID {
         try await realHandle(handle) { path async throws(FileFailure) in
             let view = UInt64((snapshot ?? current).view)
-            return try await inner.perform(.open(path: path, mode: .read), payload: nil, object: nil, inView: view)
+            return try await inner.perform(.open(path: path, mode: .read), payload: nil, inView: view)
         }
     }
 

@@ -34,9 +34,6 @@ struct ChangeQueue {
         var isSealed = false
     }
 
-    /// The largest file that can gather here.
-    var fileLimit = ChangeBatch.fileLimit
-
     private var changes = CircularBuffer<ChangeBatch.Change>()
     private var files: [InodeID: NewFile] = [:]
     /// The queued changes that keep an orphan, by that object. Each is the value of `queued` that includes it.
@@ -90,7 +87,9 @@ struct ChangeQueue {
         guard let index = files.index(forKey: inode), !files.values[index].isSealed else { return nil }
         let size = files.values[index].content.readableBytes
         // The files that are open when the queue becomes full can still be finished.
-        guard offset <= size, Int(offset) + data.readableBytes <= fileLimit, bytes < Self.contentLimit + ChangeBatch.contentLimit else {
+        guard offset <= size, Int(offset) + data.readableBytes <= ChangeBatch.mountFileLimit,
+            bytes < Self.contentLimit + ChangeBatch.contentLimit
+        else {
             files.values[index].isSealed = true
             return nil
         }

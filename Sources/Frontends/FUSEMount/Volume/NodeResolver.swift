@@ -80,7 +80,7 @@ final class NodeResolver: Sendable {
         }
     }
 
-    /// Nil if the node does not have the old view: after a failover, or below feature level 11.
+    /// Nil if the node does not have the old view, as after a failover.
     private func compare(_ nodes: [Node], from old: Snapshot, to new: Snapshot) async throws(FileFailure) -> [ObjectFates.Fate]? {
         guard volume.hasView(old), old.view != new.view else { return nil }
         let value: FileValue
@@ -123,7 +123,7 @@ final class NodeResolver: Sendable {
     /// Whether the session keeps the node's number only for the readers of its old content. Such a number still has attributes.
     private func isLeftBehind(_ node: Node, in snapshot: Snapshot) async throws(FileFailure) -> Bool {
         do throws(FileFailure) {
-            _ = try await volume.perform(.listXattrs(path: node.path), payload: nil, object: nil, in: snapshot)
+            _ = try await volume.perform(.listXattrs(path: node.path), payload: nil, in: snapshot)
             return false
         } catch {
             guard !error.has(.sessionMoved), error.code == .stale else { throw error }
@@ -135,7 +135,7 @@ final class NodeResolver: Sendable {
     private func attributes(of node: Node, in snapshot: Snapshot) async throws(FileFailure) -> FileAttributes? {
         do throws(FileFailure) {
             let stat = FileOperation.stat(path: node.path, followLinks: false)
-            return try await volume.perform(stat, payload: nil, object: nil, in: snapshot).outcome.value.attributes()
+            return try await volume.perform(stat, payload: nil, in: snapshot).outcome.value.attributes()
         } catch {
             guard !error.has(.sessionMoved), error.code == .stale || error.code == .notFound else { throw error }
             return nil

@@ -251,6 +251,6 @@ extension FileAttributes {
     var isSmallFile: Bool { type == .file && size <= ChangeBatch.fileLimit }
     /// Whether it is read without a handle, and too large to be inline.
     fileprivate var mayHaveLayout: Bool { isReadWithoutHandle && size > 4_096 }
-    /// Whether `readFiles` may return its content. Older nodes return only small files.
+    /// Whether `readFiles` may return its content.
     var isReadWithoutHandle: Bool { type == .file && size <= ChangeBatch.mountFileLimit }
 }

@@ -77,7 +77,6 @@ final class SnapshotRenewal: Sendable {
 
     /// A successor session keeps no views until it is asked to, so call this with `always` before a reload.
     func keepViews(always: Bool) async {
-        guard volume.snapshot.acceptsMountSteps else { return }
         let (present, used) = inodes.with { ($0.snapshot, Array($0.snapshots.keys)) }
         let views = Set((used + directories.snapshots).filter { $0.losses == present.losses && $0.view < present.view }.map(\.view))
         let kept = views.sorted().suffix(MountStep.listLimit).map { UInt64($0) }

@@ -11,7 +11,7 @@ struct VolumePolicy: MountPolicy {
     /// Nil if the session has no snapshots.
     let renewal: SnapshotRenewal?
     let locks: any FileLocks
-    /// Only for clusters below feature level 11, whose sessions keep no orphans.
+    /// It stays empty: the session keeps removed open files as orphans.
     let hiddenNames: HiddenNames
 
     func knownEntry(at place: Place, thread: Int32) -> Entry? { nil }
@@ -36,15 +36,14 @@ struct VolumePolicy: MountPolicy {
     /// The session keeps the file until the kernel forgets it, because an open may already be on its way.
     func unlink(_ place: Place, replacingBy source: Place?, if known: NameConditions) async throws(FileFailure) {
         await closes.awaitWriters()
-        guard calls.session.snapshot.acceptsMountSteps else { return try await hiddenNames.unlink(place, replacingBy: source, if: known) }
         var victim = inodes.with { $0.node(at: place) }
         if let number = victim?.number { victim = try await calls.resolved(number) }
         guard let victim, !victim.isDirectory, !victim.isRetired else {
-            return try await calls.unlink(place, replacingBy: source, object: nil)
+            return try await calls.unlink(place, replacingBy: source)
         }
         var endsFailedFile = false
         if victim.failure != nil { endsFailedFile = (try? await calls.stat(place.parent, place.name))?.links == 1 }
-        try await calls.unlink(place, replacingBy: source, object: nil) { .mount(.keepingOrphan($0)) }
+        try await calls.unlink(place, replacingBy: source) { .mount(.keepingOrphan($0)) }
         inodes.with { $0.didOrphan(victim.number, victim.inode) }
         if endsFailedFile { inodes.with { $0.didRemoveOpenFile(victim.number) } }
     }

@@ -42,8 +42,8 @@ struct LoginRoutes: Sendable {
         let token = try await request.json(knownFields: ["token"]).string("token")
         guard await authenticator.principal(token: token) != nil else {
             let failure = FileFailure(
-                .permissionDenied, operation: "log in", object: FileFailure.Wording.api, cause: "the token is not valid here",
-                hint: "enter a token of this cluster")
+                .permissionDenied, operation: "log in", object: FileFailure.ReleasedText.api, cause: "the token is not valid here",
+                hint: "enter a token of this cluster", reason: .tokenRejected)
             return .failure(failure, status: 401)
         }
         let login = try cookie.setting(token: token, now: .now(), request: request.request.headers)

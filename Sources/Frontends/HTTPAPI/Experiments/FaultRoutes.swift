@@ -54,7 +54,7 @@ struct FaultRoutes: Sendable {
         guard let injector else {
             throw FileFailure(
                 .notPermitted, operation: operation, object: object, cause: "this node is not part of a local cluster that allows faults",
-                hint: "start one with `atoll up`")
+                hint: "start one with `atoll up`", reason: .needsLocalCluster)
         }
         return injector
     }

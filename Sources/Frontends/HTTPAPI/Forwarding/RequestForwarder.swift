@@ -105,7 +105,7 @@ struct RequestForwarder: Sendable {
     private static func sessionLost(_ session: SessionID, _ operation: String) -> FileFailure {
         FileFailure(
             .badHandle, operation: operation, object: "session \(session.rawValue)", cause: "the node that held it is down",
-            hint: "open a new session")
+            hint: "open a new session", reason: .sessionEnded)
     }
 
     /// The request's path and query in a form that the HTTP client does not alter. It would drop a path that is not UTF-8.

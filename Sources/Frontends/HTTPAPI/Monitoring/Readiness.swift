@@ -62,6 +62,7 @@ final class Readiness: Sendable {
     private func check() async -> Verdict {
         let status = await service.status()
         guard status.state == "ready" else { return .notReady("the node is \(status.state); use another node") }
+        guard status.pendingUpgrade == nil else { return .notReady("the cluster waits for every node to be upgraded; run `atoll status`") }
         guard !status.isLoading else { return .notReady("the node is loading its replicas; use another node") }
         guard !status.isDiskStalled else { return .notReady("the node's disk is stalled; use another node") }
         guard let failure = await service.catchUpWithCatalog(within: Self.timeout) else { return .ready }

@@ -38,6 +38,7 @@ final class OperationsConnection: ChannelDuplexHandler {
     private let tokenHash: Digest
     /// The node that has the client's sessions, if a load balancer has connected it to another.
     private let sessionNode: NodeID?
+    private let sender: ClientLevels.Sender
     private var principal: Principal
     private var decoder = FrameDecoder(limits: FrameLimits(header: APILimits.requestBytes, attachment: Int(APILimits.windowBytes)))
     /// Of the frame that is partly decoded.
@@ -53,8 +54,11 @@ final class OperationsConnection: ChannelDuplexHandler {
     private var waitsToRead = false
     private var isLeaving = false
 
-    init(_ gate: OperationsGate, _ principal: Principal, _ token: String, _ tokenHash: Digest, sessionNode: NodeID?) {
-        self.sessionNode = sessionNode
+    init(
+        _ gate: OperationsGate, _ principal: Principal, _ token: String, _ tokenHash: Digest, sessionNode: NodeID?,
+        sender: ClientLevels.Sender
+    ) {
+        (self.sessionNode, self.sender) = (sessionNode, sender)
         self.gate = gate
         self.principal = principal
         self.token = token
@@ -184,7 +188,7 @@ final class OperationsConnection: ChannelDuplexHandler {
     private func answer(_ number: UInt64, _ answer: StreamedAnswer, _ content: ByteBuffer? = nil) {
         var writer = XDRWriter(reserving: 256)
         writer.write(number)
-        writer.write(answer)
+        writer.write(answer.encodingReasons(sender.readsReasons))
         write(.message, writer.bytes, content)
     }
 
@@ -209,6 +213,7 @@ final class OperationsConnection: ChannelDuplexHandler {
         do throws(FileFailure) {
             operation = try request.operation.checked()
             try principal.requireOwnership(of: session)
+            try gate.clientLevels.admitOperation(in: session, from: sender)
             within = try Self.timeLeft(for: operation, of: request)
             if operation.takesPayload { payload = request.content ?? ByteBuffer() }
             try admit(operation.contentBytes(payload: payload?.readableBytes ?? 0), number, operation)

@@ -10,6 +10,7 @@ struct OperationsGate: Sendable {
     let forwarder: RequestForwarder
     let authenticator: Authenticator
     let load: RequestLoad
+    let clientLevels: ClientLevels
     /// As `HTTPServerConfiguration.idleSeconds`.
     let idleSeconds: Int
     /// Nil if the node serves no direct reads.

@@ -37,7 +37,7 @@ final class OperationsUpgrade: ChannelInboundHandler, RemovableChannelHandler {
         if let reads = gate.reads, head.asksForReads {
             beginReads(context, reads, authorization)
         } else {
-            beginOperations(context, authorization, for: head.headers.first(name: APIHeader.node).flatMap { UInt64($0) }.map { NodeID($0) })
+            beginOperations(context, authorization, head.headers)
         }
     }
 
@@ -46,7 +46,10 @@ final class OperationsUpgrade: ChannelInboundHandler, RemovableChannelHandler {
         isInputClosed = true
     }
 
-    private func beginOperations(_ context: ChannelHandlerContext, _ authorization: String?, for named: NodeID?) {
+    private func beginOperations(_ context: ChannelHandlerContext, _ authorization: String?, _ headers: HTTPHeaders) {
+        let node = headers.first(name: APIHeader.node)
+        let sender = ClientLevels.Sender(level: headers.first(name: APIHeader.featureLevel), node: node)
+        let named: NodeID? = node.flatMap { UInt64($0) }.map { NodeID($0) }
         let hash = Authenticator.tokenHash(authorization)
         let token = String(authorization?.split(separator: " ", maxSplits: 1).last ?? "")
         context.eventLoop.makeFutureWithTask { [gate] in (await gate.authenticator.principal(tokenHash: hash), await gate.forwarder.ownID())
@@ -56,7 +59,8 @@ final class OperationsUpgrade: ChannelInboundHandler, RemovableChannelHandler {
             guard let principal, let hash, !self.isInputClosed else { return self.passOn(context) }
             let headers: HTTPHeaders = ["connection": "upgrade", "upgrade": OperationStream.upgrade, APIHeader.node: String(own.rawValue)]
             let response = HTTPResponseHead(version: .http1_1, status: .switchingProtocols, headers: headers)
-            let connection = OperationsConnection(self.gate, principal, token, hash, sessionNode: named == own ? nil : named)
+            let connection = OperationsConnection(
+                self.gate, principal, token, hash, sessionNode: named == own ? nil : named, sender: sender)
             self.replaceHTTP(context, with: connection, after: response)
         }
     }

@@ -129,7 +129,7 @@ extension APIRoutes {
         @Sendable func refusal(_ operation: String, _ object: String) -> FileFailure {
             FileFailure(
                 .notPermitted, operation: operation, object: object, cause: "this node's configuration does not allow faults",
-                hint: "faults are for local clusters, started by `atoll up`")
+                hint: "faults are for local clusters, started by `atoll up`", reason: .needsLocalCluster)
         }
         @Sendable func stallDisk(_ isStalled: Bool) async throws -> Response {
             guard isLocal else { throw refusal("stall", "disk") }
@@ -169,6 +169,7 @@ extension NodeReport {
         (outages, content, partialFaults, timeline) = (status.outages, status.content, status.partialFaults, status.timeline)
         featureLevel = UInt64(status.featureLevel.rawValue)
         supportedFeatureLevel = UInt64(status.supportedFeatureLevel.rawValue)
+        pendingUpgrade = status.pendingUpgrade.map { "\($0.cause); \($0.hint)" }
         certificateExpiry = status.certificateExpiry
         (clusterID, isLoading) = (status.clusterID, status.isLoading)
     }

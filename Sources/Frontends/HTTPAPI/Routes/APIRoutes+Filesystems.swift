@@ -166,7 +166,7 @@ extension APIRoutes {
         let wanted: RetentionChange = try RetentionChange(json: json)
         var remaining = RetentionChange()
         if let age = wanted.ageSeconds, age > 0 { remaining.ageSeconds = age }
-        if id.kind == .volume, wanted.versions == Retention.standard.versions, await service.catalog().featureLevel >= .undoHistory {
+        if id.kind == .volume, wanted.versions == Retention.standard.versions {
             remaining.versions = wanted.versions
         }
         if !remaining.isEmpty { try await setRetention(remaining, of: id, request) }
@@ -228,7 +228,7 @@ extension APIRoutes {
         }
     }
 
-    /// Nil where it is as it always was, which nodes with an older program know too.
+    /// Nil where it is as it always was.
     private static func rootDirectory(_ json: JSON) throws(FileFailure) -> RootDirectory? {
         let standard = RootDirectory()
         let root = RootDirectory(

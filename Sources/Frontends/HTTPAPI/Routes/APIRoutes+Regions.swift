@@ -128,7 +128,7 @@ extension RegionScope {
             if let unknown = named.first(where: { !known.contains($0) }) {
                 throw FileFailure(
                     .notFound, operation: "choose", object: "regions", cause: "unknown region '\(CatalogName.shown(unknown.name))'",
-                    hint: "the cluster has \(known.prefix(16).map(\.name).joined(separator: ", "))")
+                    hint: "the cluster has \(known.prefix(16).map(\.name).joined(separator: ", "))", reason: .unknownRegion)
             }
             return named
         }

@@ -41,8 +41,7 @@ extension APIRoutes {
     }
 
     private func volumeUsage(_ volume: FilesystemID) async throws -> VolumeUsage {
-        guard var usage = await service.usage(of: volume) else { throw Self.noReplica(of: volume) }
-        usage.retention.hasUndoHistory = await service.catalog().featureLevel >= .undoHistory
+        guard let usage = await service.usage(of: volume) else { throw Self.noReplica(of: volume) }
         return usage
     }
 

@@ -58,7 +58,7 @@ extension APIRoutes {
     private static let sessionFields = [
         "read_only", "version", "user_id", "group_id", "idle_limit_ms", "attribute_cache_ms", "require_local", "keep_numbers", "ask_once",
         "wait_for_closes", "tell_waits", "start_at", "succeeds_node", "succeeds_session", "commit_every_s",
-        "keep_snapshot", "snapshot_version", "own_versions", "former_token_sha256", "claim", "commit_when_silent",
+        "keep_snapshot", "former_token_sha256", "claim", "commit_when_silent",
     ]
 
     private func openSession(_ request: APIRequest) async throws -> Response {
@@ -75,6 +75,7 @@ extension APIRoutes {
             options.succeeds = isForgotten ? nil : try request.principal.authorizedPredecessor(predecessor, readOnly: options.readOnly)
         }
         let session = try await service.recentSession(on: record.id, options: options, within: request.within).id
+        clientLevels.noteOpened(session, with: options, request.request.headers)
         let status = await service.status()
         let distance = DistanceReport(record, status)
         return .json(status: .created) { writer in
@@ -97,6 +98,7 @@ extension APIRoutes {
     private func perform(_ request: APIRequest) async throws -> Response {
         let session = try request.sessionID()
         try request.principal.requireOwnership(of: session)
+        try clientLevels.admitOperation(in: session, from: ClientLevels.Sender(request.request.headers))
         if request.isBytes {
             guard let word = try request.argument("op"), ["batch", "read_files", "sequenced", "mount"].contains(word) else {
                 return try await write(request, session: session)

@@ -45,7 +45,9 @@ extension APIRoutes {
             } catch {
                 if session.deadline != nil, error.code == .timedOut { await abandon() }
                 guard error.has(.writesLost) else { throw error }
-                throw FileFailure(.unavailable, operation: "put", object: path.description, cause: error.cause, hint: "send it again")
+                throw FileFailure(
+                    .unavailable, operation: "put", object: path.description, cause: error.cause, hint: "send it again", reason: .writesLost
+                )
             }
             if let modified {
                 cost = try await cost + session.perform(.setAttributes(path: path, changes: AttributeChanges(modified: modified))).cost

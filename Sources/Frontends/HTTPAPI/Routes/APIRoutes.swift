@@ -4,6 +4,7 @@ internal import NodeAPI
 
 /// All routes of API v1. What a group of them does is in the extension named after it.
 struct APIRoutes: Sendable {
+    let clientLevels: ClientLevels
     let service: any NodeService
     let configuration: HTTPServerConfiguration
     let forwarder: RequestForwarder

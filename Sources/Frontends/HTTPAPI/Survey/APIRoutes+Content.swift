@@ -42,7 +42,7 @@ extension APIRoutes {
         let hasRemovals = catalog.nodes.values.contains { $0.state == .removed }
         if hasRemovals, !record.isSettled || record.settledNodes != catalog.nodesRevision { return true }
         let isAsked = try request.flag("content")
-        guard isAsked || hasRemovals, catalog.featureLevel >= .contentSurveys else { return false }
+        guard isAsked || hasRemovals else { return false }
         func lacksContent(_ query: [(name: Substring, value: Substring)], within: Duration) async -> Bool? {
             let body = try? await forwarder.call(
                 contentRoute, on: record.id, json: "", query: query, for: request, within: within, service: service)

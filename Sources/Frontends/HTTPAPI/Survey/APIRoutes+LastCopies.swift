@@ -16,7 +16,6 @@ extension APIRoutes {
         // The catalog refuses any other node, unless its drain ends meanwhile and has thus just verified the copies.
         guard let node = catalog.nodes[id], catalog.isDrained(id) else { return }
         try await requirePublishedChanges(of: node, until: min(deadline, .now + .seconds(10)), request)
-        guard catalog.featureLevel >= .contentSurveys else { return }
         try await withThrowingTaskGroup(of: Void.self) { surveys in
             for (index, record) in catalog.filesystems.values.filter(\.isActive).enumerated() {
                 if index >= Self.surveyWidth { try await surveys.next() }

@@ -1,5 +1,6 @@
 package import Primitives
 package import Reports
+import SettingsFiles
 package import Workloads
 
 /// What `atoll simulate` tells of planning: on a scenario's own machines and map, without its faults, one workload on both

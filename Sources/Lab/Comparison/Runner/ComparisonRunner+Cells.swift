@@ -32,7 +32,7 @@ extension ComparisonRunner {
             }
             let results = await run(cursors, of: workload, kind, place, into: &gathered)
             try Task.checkCancellation()
-            if let failure = results.compactMap(\.gaveUp).first(where: { $0.has(.inMount) }) {
+            if let failure = results.compactMap(\.gaveUp).first(where: { $0.failed(in: .mount) }) {
                 throw ComparisonError("\(failure.cause); --modelled-client needs no mounts")
             }
             finished += results.compactMap { $0.cursor as? WorkloadCursor }

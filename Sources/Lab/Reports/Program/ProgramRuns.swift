@@ -1,3 +1,5 @@
+import Primitives
+
 /// The user's own command, run in a real mount of each kind from each region.
 package struct ProgramRuns: Codable, Sendable, Equatable {
     package var command: [String]

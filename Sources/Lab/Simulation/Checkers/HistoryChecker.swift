@@ -189,7 +189,7 @@ struct HistoryChecker {
         let back = record.info.message.split(separator: "rollback to v").last.flatMap { UInt64($0) }
         return VolumeChecker.Version(
             number: record.id.rawValue, commit: commit, files: world.values(in: record.tree),
-            rollback: record.info.message.hasPrefix("rollback") ? back : nil, isMergedByPath: record.info.flags.contains(.byPath),
+            rollback: record.info.message.hasPrefix("rollback") ? back : nil,
             restored: Self.restore(in: record.info.message))
     }
 

@@ -31,7 +31,7 @@ extension World {
         guard let group = residency?.group else { return }
         switch effect {
         case .pushChunks(let chunks, _, _, group): residency?.chunks.formUnion(chunks.map(\.id))
-        case .sendSnapshot(group, let to, _), .sendSeed(group, let to, _): requireResidency("a snapshot", on: Self.index(of: to))
+        case .sendSnapshot(group, let to, _), .sendImage(group, let to, _): requireResidency("a snapshot", on: Self.index(of: to))
         case .send(let to, _, .call(_, .propose(group, _)), _), .send(let to, _, .tellingCall(_, .propose(group, _)), _),
             .send(let to, _, .expiringCall(_, .propose(group, _), _, _), _):
             requireResidency("a proposal", on: Self.index(of: to))

@@ -71,7 +71,7 @@ extension ClientPool {
 
     /// Whether the source has a replica on a machine that keeps no chunks for the clone. Deleting the source would free its copies.
     private func mustVerify(_ place: Int, _ world: World) -> Bool {
-        guard world.options.firstLevel >= .verifiedCopies, world.filesystems[place].kind == .nfs, let clone = world.plan(of: place),
+        guard world.filesystems[place].kind == .nfs, let clone = world.plan(of: place),
             let source = world.filesystems[place].origin.flatMap({ world.plan(of: $0) })
         else { return false }
         return source.voters.contains { !clone.contains($0.node) }

@@ -2,7 +2,7 @@ import FileAPI
 import NodeCore
 import Primitives
 
-/// A client's connections to the holders of its region (`HolderReads` in APIClient).
+/// A client's connections to the holders of its region (`DirectReadClient` in APIClient).
 struct HolderConnections {
     /// How long a client waits for one holder before it tries the next, in nanoseconds.
     static let hedgeDelay: Int64 = 100_000_000

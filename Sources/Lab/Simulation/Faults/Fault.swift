@@ -65,7 +65,6 @@ extension Fault {
     var defeatsExpiry: Bool {
         switch self {
         case .stepClock, .driftClock: true
-        case .upgrade(_, _, let newest, _): newest < Message.expiryVersion
         case .atLeader(_, let fault, _, _): fault.defeatsExpiry
         default: false
         }

@@ -209,7 +209,7 @@ struct FaultReader {
         case "join": for node in try places(value, of: word, at: at) { try add(.restart(node), nil) }
         case "upgrade":
             let own = Program.current.versions
-            let wire = try Scenario.span(try table.required("wire"), (own.lowerBound - Program.wire)...100)
+            let wire = try Scenario.span(try table.required("wire"), 0...100)
             let isPoisoned = try table["poisoned"]?.flag() ?? false
             for node in try places(value, of: word, at: at) {
                 // Its end is the way back to the first program.

@@ -127,7 +127,7 @@ package enum Mutant: String, CaseIterable, Sendable {
     case locateIgnoresStaged = "locate-ignores-staged"
     /// A cutover copies its source while it is only draining, so open files can still commit.
     case cutoverWhileDraining = "cutover-while-draining"
-    /// A clone's seed counts as durable a minute before it is.
+    /// A clone's image counts as durable a minute before it is.
     case seedAcknowledgedEarly = "seed-acknowledged-early"
 
     /// Most alter the stand-in for disks, or were pinned with it.

@@ -31,7 +31,7 @@ extension World {
     /// A machine that was drained and removed has no last intact copy, unless a fault took another after the drain could have verified it.
     mutating func checkDrained(_ node: Int) {
         let last = hosts[node].disk.stored.filter { chunk in !hosts.indices.contains { $0 != node && liesDurably(chunk, $0) } }
-        let since = options.firstLevel >= .verifiedCopies ? operations?.drainsBegan ?? now : 0
+        let since = operations?.drainsBegan ?? now
         for (chunk, place) in namedCopies(among: last, node) where !filesystems[place].isGone {
             guard takenCopies[chunk]?.contains(where: { $0.at >= since }) == true else {
                 return violate(.content, "n\(node + 1) was removed with the last copy of chunk \(chunk) of \(filesystems[place].name)")

@@ -5,9 +5,8 @@ import Primitives
 
 // File systems that are deleted and undeleted while clients work. Every other check goes on as if nothing had happened.
 extension World {
-    /// Below its feature level there is no trash, and the deletion would be final.
     mutating func delete(_ place: Int, for span: Int64) {
-        guard let id = filesystems[place].id, let host = bestInformedHost, host.state.catalog.featureLevel >= .trash else { return }
+        guard let id = filesystems[place].id, let host = bestInformedHost else { return }
         filesystems[place].undeleteAt = now + span
         let stay = Int64(host.state.settings.upkeep.trashSeconds) * 1_000_000_000
         if filesystems[place].expiresAt == nil { filesystems[place].expiresAt = now + stay }

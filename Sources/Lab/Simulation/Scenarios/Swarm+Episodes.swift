@@ -6,8 +6,6 @@ import Primitives
 struct SwarmEpisodes {
     private enum Kind: UInt64, CaseIterable {
         case shift = 1, loss, drift, leave, join, upgrade, poison
-        // Before the losses, which need calm to move replicas.
-        case older = 11
         case grace = 8, losses, minority
     }
 
@@ -47,7 +45,6 @@ struct SwarmEpisodes {
         case .grace: scenario.options.replicaGrace = .seconds([2, 6, 15][chance.below(3)])
         case .losses: drawLosses(&scenario)
         case .minority: drawMinority(&scenario)
-        case .older: drawOlder(&scenario)
         }
     }
 
@@ -112,7 +109,6 @@ struct SwarmEpisodes {
     // MARK: Programs
 
     private var wire: Int { Program.wire }
-    private var oldestWire: Int { Program.current.versions.lowerBound }
 
     /// Machine after machine gets a program that speaks both versions; a few then one that speaks the new one alone.
     private mutating func drawUpgrades(_ scenario: inout Scenario) {
@@ -133,7 +129,7 @@ struct SwarmEpisodes {
         let node = chance.below(scenario.options.nodeCount)
         let (start, end) = span()
         add(start, .upgrade(node, oldest: wire, newest: wire + 1, isPoisoned: true), &scenario)
-        if !oneIn(3) { add(end, .upgrade(node, oldest: oldestWire, newest: wire, isPoisoned: false), &scenario) }
+        if !oneIn(3) { add(end, .upgrade(node, oldest: wire, newest: wire, isPoisoned: false), &scenario) }
     }
 
     /// Machines whose last upgrade is to a program that crashes.
@@ -145,20 +141,6 @@ struct SwarmEpisodes {
             if isPoisoned { nodes.append(node) }
         }
         return nodes
-    }
-
-    /// Some machines have a program before this one, which lacks what came with newer wires: from the beginning, or since they
-    /// went back to it. Most are brought up to date while all runs.
-    private mutating func drawOlder(_ scenario: inout Scenario) {
-        // Beside one that goes on to the next wire there would be two that do not understand each other.
-        guard !scenario.faults.contains(where: { if case .upgrade = $0.fault { true } else { false } }) else { return }
-        var at = oneIn(2) ? 0 : chance.below(total)
-        for node in 0..<scenario.options.nodeCount where oneIn(2) {
-            add(at, .upgrade(node, oldest: oldestWire, newest: oldestWire + node % (wire - oldestWire), isPoisoned: false), &scenario)
-            let end = at + pick(1_000...8_000)
-            if !oneIn(3) { add(end, .upgrade(node, oldest: oldestWire, newest: wire, isPoisoned: false), &scenario) }
-            at += pick(0...1_500)
-        }
     }
 
     // MARK: Disks and minorities
@@ -201,7 +183,7 @@ struct SwarmEpisodes {
             for node in Self.away(scenario) { add(quiet + 500, .restart(node), &scenario) }
             // A machine that crashes in a loop can stand in for nobody.
             for node in Self.stillPoisoned(scenario) {
-                add(quiet + 500, .upgrade(node, oldest: oldestWire, newest: wire, isPoisoned: false), &scenario)
+                add(quiet + 500, .upgrade(node, oldest: wire, newest: wire, isPoisoned: false), &scenario)
             }
             at = quiet + 6_000
         }

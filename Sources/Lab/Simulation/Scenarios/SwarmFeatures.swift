@@ -6,8 +6,6 @@ import Primitives
 /// `DiskLosses` cannot judge which losses a world survives once its replicas move. Such a world has an operator instead, who recovers
 /// from any loss, and it may lose data as long as the cluster reports that.
 struct SwarmFeatures {
-    /// The feature levels of the released versions.
-    private static let releasedLevels = [4, 6, 10, 18].map { FeatureLevel($0) }
 
     let seed: UInt64
 
@@ -38,7 +36,7 @@ struct SwarmFeatures {
         var chance: SeededGenerator = generator(0x72_6573_7405_E8FD)
         guard SeededGenerator.mix(chance.state) % 6 == 0, !scenario.clients.isEmpty else { return }
         let limits: [UInt32?] = [nil, 2, 4, 8]
-        if scenario.options.firstLevel == .newest { scenario.options.softVersionLimit = limits[chance.below(limits.count)] }
+        scenario.options.softVersionLimit = limits[chance.below(limits.count)]
         for place in scenario.clients.indices {
             (scenario.clients[place].restorePercent, scenario.clients[place].snapshotPercent) = (10, 12)
             if scenario.options.softVersionLimit != nil { scenario.clients[place].prunePercent = 0 }
@@ -60,7 +58,7 @@ struct SwarmFeatures {
     /// An operator rehearses cutovers of the network file system.
     func drawCutovers(_ scenario: inout Scenario) {
         let chance: SeededGenerator = generator(0x6375_746F_01A1_25DE)
-        guard SeededGenerator.mix(chance.state) % 6 == 0, scenario.options.firstLevel == .newest else { return }
+        guard SeededGenerator.mix(chance.state) % 6 == 0 else { return }
         scenario.cutoverSource = scenario.filesystems.firstIndex { $0.kind == .nfs }
     }
 
@@ -200,18 +198,17 @@ struct SwarmFeatures {
     /// One machine's wall clock is wrong by hours or days, most often in worlds that use the trash.
     private func drawWrongClock(_ scenario: inout Scenario) {
         var chance = generator(0x636C_6F63_6B)
-        guard chance.below(scenario.usesTrash ? 2 : 12) == 0, scenario.options.firstLevel == .newest else { return }
+        guard chance.below(scenario.usesTrash ? 2 : 12) == 0 else { return }
         let hours: Int64 = [-72, -6, 6, 48, 72][chance.below(5)]
         let fault = Fault.stepClock(chance.below(scenario.founderRegions.count), nanoseconds: hours * 3_600_000_000_000)
         scenario.add(fault, at: chance.below(2) == 0 ? .zero : scenario.anyTime(&chance))
     }
 
-    /// The cluster begins at the level of a release, and its machines are upgraded under load.
+    /// The cluster begins at the level of the previous release, and its machines are upgraded under load.
     private func drawUpgrade(_ scenario: inout Scenario) {
         var chance = generator(0x6C_6576_656C)
         guard chance.below(6) == 0 else { return }
-        let level = Self.releasedLevels[chance.below(Self.releasedLevels.count)]
-        scenario.options.firstLevel = scenario.hasOperator ? max(level, .regionScopes) : level
+        scenario.options.firstLevel = .floor
         for node in scenario.founderRegions.indices { scenario.add(.raiseLevel(node), at: scenario.anyTime(&chance)) }
     }
 }

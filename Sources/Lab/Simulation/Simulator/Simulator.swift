@@ -88,8 +88,8 @@ struct Simulator {
             world.snapshotArrived(from, to, epoch, group, metadata, machine)
         case .snapshotStored(let from, let to, let life, let group, let metadata, let machine):
             world.snapshotStored(from, to, life, group, metadata, machine)
-        case .seedArrived(let from, let to, let epoch, let group, let seed): world.seedArrived(seed, of: group, from, to, epoch)
-        case .seedSaved(let node, let life, let group, let seed, let token): world.seedSaved(seed, of: group, token, node, life)
+        case .imageArrived(let from, let to, let epoch, let group, let seed): world.imageArrived(seed, of: group, from, to, epoch)
+        case .imageSaved(let node, let life, let group, let seed, let token): world.imageSaved(seed, of: group, token, node, life)
         case .chunksAsked(let from, let to, let epoch, let chunks, let token): world.chunksAsked(from, to, epoch, chunks, token)
         case .chunksArrived(let from, let to, let epoch, let chunks, let missing, let token, let isPush):
             world.chunksArrived(from, to, epoch, chunks, missing, token, isPush)

@@ -15,7 +15,7 @@ struct GroupLog {
     var hardState = HardState()
     var entries: [RaftEntry] = []
     var snapshot: (metadata: SnapshotMetadata, machine: GroupMachine)?
-    var seeds: [GroupMachine] = []
+    var images: [GroupMachine] = []
 
     mutating func write(_ persist: RaftPersist) {
         if let from = persist.truncateFrom { entries.removeAll { $0.index >= from } }
@@ -29,7 +29,7 @@ struct GroupLog {
     mutating func save(_ metadata: SnapshotMetadata, _ machine: GroupMachine) {
         guard metadata.index > snapshot?.metadata.index ?? 0 else { return }
         snapshot = (metadata, machine)
-        if !machine.acceptsSeeds { seeds = [] }
+        if !machine.acceptsImages { images = [] }
         entries.removeAll { $0.index <= metadata.index }
     }
 }
@@ -133,7 +133,7 @@ struct Disk {
                 hard.votedFor = nil
                 hard.term = max(log.entries.last?.term ?? 0, log.snapshot?.metadata.term ?? 0)
             }
-            out.seeds += log.seeds.map { (id, $0) }
+            out.images += log.images.map { (id, $0) }
             out.groups.append(
                 (
                     id,

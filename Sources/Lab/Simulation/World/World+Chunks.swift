@@ -102,7 +102,7 @@ extension World {
         for chunk in chunks where hosts[to].disk.holds(chunk.id) { touch(chunk.id, to) }
     }
 
-    /// Reports a push to the receiver's core. If the sender has abandoned it, its group is unknown, as with an older peer.
+    /// Reports a push to the receiver's core. If the sender has abandoned it, its group is unknown.
     mutating func reportPush(_ chunks: [ChunkReference], _ from: Int, _ to: Int, _ token: WaitToken) {
         let group: GroupID? = hosts[from].transfers.first(where: { $0.token == token })?.group
         complete(.chunks(.touched(chunks, group: group)), to, after: 0)

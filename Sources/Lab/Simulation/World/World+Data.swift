@@ -39,7 +39,7 @@ extension World {
     }
 
     private static func refusal(_ cause: String) -> FileFailure {
-        FileFailure(.noSpace, operation: "store", object: "node", cause: cause, hint: "free some space; reads go on meanwhile")
+        FileFailure(released: .noSpace, operation: "store", object: "node", cause: cause, hint: "free some space; reads go on meanwhile")
     }
 
     /// Later writes over earlier ones; small wholes inline, the rest cut into chunks. What lies between them stays as it is.

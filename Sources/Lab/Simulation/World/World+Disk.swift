@@ -147,53 +147,53 @@ extension World {
         }
     }
 
-    // MARK: Seeds
+    // MARK: Images
 
-    mutating func saveSeed(_ seed: GroupMachine, of group: GroupID, _ token: WaitToken, _ node: Int) {
-        storage(node)?.begin(.seed(group, seed))
-        if mutant == .seedAcknowledgedEarly { complete(.seedSaved(group, token, failure: nil), node, after: 0) }
-        let delay = mutant == .seedAcknowledgedEarly ? 60_000_000_000 : diskDelay(node, bytes: seed.approximateBytes) * 2
-        after(delay, .seedSaved(node: node, life: hosts[node].life, group, seed, token))
+    mutating func saveImage(_ image: GroupMachine, of group: GroupID, _ token: WaitToken, _ node: Int) {
+        storage(node)?.begin(.image(group, image))
+        if mutant == .seedAcknowledgedEarly { complete(.imageSaved(group, token, failure: nil), node, after: 0) }
+        let delay = mutant == .seedAcknowledgedEarly ? 60_000_000_000 : diskDelay(node, bytes: image.approximateBytes) * 2
+        after(delay, .imageSaved(node: node, life: hosts[node].life, group, image, token))
     }
 
-    mutating func seedSaved(_ seed: GroupMachine, of group: GroupID, _ token: WaitToken, _ node: Int, _ life: UInt32) {
+    mutating func imageSaved(_ image: GroupMachine, of group: GroupID, _ token: WaitToken, _ node: Int, _ life: UInt32) {
         guard hosts[node].isUp, hosts[node].life == life else { return }
         var failure: String?
-        if let result = storage(node)?.finish(.seed(group, seed)) {
+        if let result = storage(node)?.finish(.image(group, image)) {
             if !result.isDone { failure = result.reason }
         } else if hosts[node].disk.isFull {
             failure = "the disk is full"
         } else {
             if hosts[node].disk.groups[group] == nil { hosts[node].disk.groups[group] = GroupLog() }
-            _ = hosts[node].disk.groups.update(group) { $0.seeds.append(seed) }
+            _ = hosts[node].disk.groups.update(group) { $0.images.append(image) }
         }
-        complete(.seedSaved(group, token, failure: failure), node, after: 0)
+        complete(.imageSaved(group, token, failure: failure), node, after: 0)
     }
 
-    mutating func sendSeed(_ seed: GroupMachine, of group: GroupID, _ from: Int, _ to: Int) {
+    mutating func sendImage(_ image: GroupMachine, of group: GroupID, _ from: Int, _ to: Int) {
         guard hosts.indices.contains(to) else { return }
         let epoch = connections[link(from, to)].epoch
-        transmit(from, to, bytes: seed.approximateBytes, isBulk: true, .seedArrived(from: from, to: to, epoch: epoch, group, seed))
+        transmit(from, to, bytes: image.approximateBytes, isBulk: true, .imageArrived(from: from, to: to, epoch: epoch, group, image))
     }
 
-    mutating func seedArrived(_ seed: GroupMachine, of group: GroupID, _ from: Int, _ to: Int, _ epoch: UInt32) {
+    mutating func imageArrived(_ image: GroupMachine, of group: GroupID, _ from: Int, _ to: Int, _ epoch: UInt32) {
         guard hosts[to].isUp, connections[link(from, to)].epoch == epoch else { return }
-        complete(.seedReceived(group, storage(to)?.transfer(seed, of: group) ?? seed), to, after: 0)
+        complete(.imageReceived(group, storage(to)?.transfer(image, of: group) ?? image), to, after: 0)
     }
 
     // MARK: Starting
 
     /// Takes the replicas with stored pages out of what a node starts with, as a live node does with large ones, and returns them.
     static func postponeLargeReplicas(of restored: inout NodeState.Restored) -> [NodeState.Restored] {
-        let large = restored.groups.filter { $0.2?.isPaged == true || !restored.seeds(of: $0.0).isEmpty }
+        let large = restored.groups.filter { $0.2?.isPaged == true || !restored.images(of: $0.0).isEmpty }
         let later = large.map { group in
             var one = NodeState.Restored(groups: [group])
-            one.seeds = restored.seeds.filter { $0.0 == group.0 }
+            one.images = restored.images.filter { $0.0 == group.0 }
             return one
         }
         let ids = large.map { $0.0 }
         restored.groups.removeAll { ids.contains($0.0) }
-        (restored.seeds, restored.loading) = ([], ids)
+        (restored.images, restored.loading) = ([], ids)
         return later
     }
 }

@@ -33,7 +33,7 @@ extension World {
             message = decoded
         }
         if let mutant { message = mutant.altered(message) }
-        guard reads(message, from: from, to) else { return }
+        checkReadable(message, from: from, to)
         let content = attachment.flatMap { hosts[from].buffers[$0] }
         let bytes = message.approximateBytes + Int64(content?.length ?? 0)
         statistics.messages += 1

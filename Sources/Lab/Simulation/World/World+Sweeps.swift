@@ -63,7 +63,7 @@ extension World {
     mutating func checkSwept(_ copies: [NamedCopy], _ node: Int) {
         for (chunk, place) in copies where !liesDurably(chunk, node) {
             let what = "chunk \(chunk), which \(filesystems[place].name) names"
-            if hosts[node].ask({ $0.catalog.featureLevel }) >= .spreadContent, filesystems[place].kind == .volume {
+            if filesystems[place].kind == .volume {
                 if residency?.place == place, isSettledTarget(node, of: chunk), hasKnown(chunk, place, node) {
                     return violate(.content, "n\(node + 1) swept \(what), although it belongs there")
                 }
@@ -77,7 +77,7 @@ extension World {
             guard !hosts.indices.contains(where: { liesDurably(chunk, $0) }) else { continue }
             guard wasTakenUnnoticed(chunk, place, node) else { return violate(.content, "n\(node + 1) swept the last copy of \(what)") }
             // The other excuses are too wide to make a loss legitimate.
-            let isVerified = options.firstLevel >= .verifiedCopies && filesystems[place].kind == .volume && hasKnown(chunk, place, node)
+            let isVerified = filesystems[place].kind == .volume && hasKnown(chunk, place, node)
             if isVerified { freedLastCopies.insert(chunk) }
         }
     }
@@ -86,7 +86,7 @@ extension World {
     /// or, if its region has lost the volume, during the change of regions.
     private func wasTakenUnnoticed(_ chunk: ChunkID, _ place: Int, _ node: Int) -> Bool {
         guard let taken = takenCopies[chunk] else { return false }
-        guard options.firstLevel >= .verifiedCopies, filesystems[place].kind == .volume, hasKnown(chunk, place, node) else { return true }
+        guard filesystems[place].kind == .volume, hasKnown(chunk, place, node) else { return true }
         var since = hosts[node].sweepsBegan.last
         if let residency, residency.place == place, !residency.scopes.allSatisfy({ $0.admits(hosts[node].region) }) {
             since = min(since, residency.requestTimes.first ?? 0)

@@ -1,5 +1,6 @@
 import Catalog
 import Consensus
+import FileAPI
 import Membership
 import NodeCore
 import Primitives
@@ -40,18 +41,10 @@ extension World {
         return false
     }
 
-    /// Whether the receiver's program reads a message; what it can not read it drops, as the live node does (`PeerReceiver`). The sender
-    /// must not send it, unless it has not heard yet that the other went back to an older program.
-    mutating func reads(_ message: Message, from: Int, _ node: Int) -> Bool {
-        let version = message.firstVersion
-        if version > Wire.versions.lowerBound { statistics.newerMessages += 1 }
-        guard version > hosts[node].program.versions.upperBound else { return true }
-        statistics.unreadMessages += 1
-        let known = hosts[from].state.view.members.first { $0.record.id == hosts[node].id }?.record.facts.wireVersion
-        if known.map({ $0 < version }) ?? true {
-            violate(.format, "n\(from + 1) sends n\(node + 1) what its older program can not read: \(message)".shortened)
-        }
-        return false
+    /// A program of the previous release cannot decode a failure with a reason code.
+    mutating func checkReadable(_ message: Message, from: Int, _ node: Int) {
+        guard hosts[node].level < .failureReasons, message.hasReasonCodes else { return }
+        violate(.format, "n\(from + 1) sends n\(node + 1) what its older program cannot read: \(message)".shortened)
     }
 
     /// Whether the program reads a datagram: as `SWIMPacket` does, it refuses those of versions that it does not speak.
@@ -62,5 +55,16 @@ extension World {
         statistics.unreadDatagrams += 1
         return false
     }
+}
 
+extension Message {
+    fileprivate var hasReasonCodes: Bool {
+        switch self {
+        case .answer(_, .failed(let failure)), .tellingAnswer(_, .failed(let failure), _): failure.encodesReason
+        case .answer(_, .compound(let results)), .tellingAnswer(_, .compound(let results), _):
+            results.contains { if case .failed(let failure) = $0 { failure.encodesReason } else { false } }
+        case .relayed(let relayed): if case .message(let inner) = relayed.content { inner.hasReasonCodes } else { false }
+        default: false
+        }
+    }
 }

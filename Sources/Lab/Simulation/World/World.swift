@@ -28,8 +28,8 @@ struct World {
         indirect case snapshotSaved(node: Int, life: UInt32, GroupID, SnapshotMetadata, GroupMachine)
         indirect case snapshotArrived(from: Int, to: Int, epoch: UInt32, GroupID, SnapshotMetadata, GroupMachine)
         indirect case snapshotStored(from: Int, to: Int, life: UInt32, GroupID, SnapshotMetadata, GroupMachine)
-        indirect case seedArrived(from: Int, to: Int, epoch: UInt32, GroupID, GroupMachine)
-        indirect case seedSaved(node: Int, life: UInt32, GroupID, GroupMachine, WaitToken)
+        indirect case imageArrived(from: Int, to: Int, epoch: UInt32, GroupID, GroupMachine)
+        indirect case imageSaved(node: Int, life: UInt32, GroupID, GroupMachine, WaitToken)
         /// A process ends by itself, and is started again.
         case ends(node: Int, life: UInt32)
         /// The process of a node that has left ends. After the faults it is started again.
@@ -248,9 +248,6 @@ package struct WorldStatistics: Hashable, Sendable {
     /// Datagrams of a newer version of the wire than this build speaks, and those that their receiver could not read.
     package var newerDatagrams: UInt64 = 0
     package var unreadDatagrams: UInt64 = 0
-    /// Messages that programs of the oldest version which this build speaks can not read, and those that were sent to such.
-    package var newerMessages: UInt64 = 0
-    package var unreadMessages: UInt64 = 0
     /// Nodes that refused to start from a disk with decay.
     package var refusedStarts: UInt64 = 0
     /// Clones that were made while others worked.

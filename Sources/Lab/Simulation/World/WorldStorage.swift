@@ -111,7 +111,7 @@ package enum WorldWork {
     /// Chunks with their bytes; `areCopies`: another node sent them.
     case chunks([(id: ChunkID, bytes: [UInt8])], areCopies: Bool)
     case snapshot(GroupID, SnapshotMetadata, GroupMachine, isReceived: Bool)
-    case seed(GroupID, GroupMachine)
+    case image(GroupID, GroupMachine)
 }
 
 package struct WorldWorkResult {

@@ -29,11 +29,11 @@ enum DataMessage {
     case readRanges(token: UInt64, [Extent])
     /// If `ok`, the attachment has all requested bytes, verified and uncompressed.
     case ranges(token: UInt64, ok: Bool)
-    /// The attachment is the next piece from a `PageSender`. `metadata` is that of a snapshot, or empty for a seed. Requires feature level 24.
+    /// The attachment is the next piece from a `PageSender`. `metadata` is that of a snapshot, or empty for an image.
     case pages(token: UInt64, GroupID, metadata: [UInt8], offset: UInt64)
     /// The attachment is the `PageReceiver`'s answer.
     case pagesReceived(token: UInt64, ok: Bool, done: Bool)
-    /// Requests copies of damaged pages, by their addresses. Requires feature level 24.
+    /// Requests copies of damaged pages, by their addresses.
     case copiesWanted([Digest])
     /// The attachment has those that the sender has, each as an opaque.
     case copies

@@ -253,8 +253,8 @@ extension StorageError {
         switch self {
         case .noSpace:
             FileFailure(
-                .noSpace, operation: operation, object: "node", cause: FileFailure.Wording.diskFull,
-                hint: "free some space; reads still work")
+                .noSpace, operation: operation, object: "node", cause: FileFailure.ReleasedText.diskFull,
+                hint: "free some space; reads still work", reason: .diskFull)
         case .backlogFull:
             FileFailure(
                 .noSpace, operation: operation, object: "node", cause: description,

@@ -35,14 +35,8 @@ extension LiveNode {
     }
 
     private func findings(of filesystem: FilesystemID, since: Instant?, within: Duration) async throws(FileFailure) -> ContentFindings {
-        let (group, level) = await loop.read { state in
-            (state.applied(of: filesystem) > 0 ? state.catalogRecord(filesystem)?.group : nil, state.catalog.featureLevel)
-        }
-        guard level >= .contentSurveys else {
-            throw FileFailure(
-                .notSupported, operation: "survey", object: filesystem.description,
-                cause: "it needs feature level \(FeatureLevel.contentSurveys), and the cluster is at \(level)", hint: "upgrade every node")
-        }
+        if let refusal = await refusalBelowFloor("survey") { throw refusal }
+        let group = await loop.read { $0.applied(of: filesystem) > 0 ? $0.catalogRecord(filesystem)?.group : nil }
         guard let group else { throw Self.noReplica(of: filesystem) }
         // It references no chunk yet, and would pass for intact.
         if let refusal = await loop.read({ $0.refusalOfUnfinishedClone(filesystem) }) { throw refusal }
@@ -56,7 +50,7 @@ extension LiveNode {
             try? await Task.sleep(for: .milliseconds(min(2 * polls, 100)))
         }
         throw FileFailure(
-            .timedOut, operation: FileFailure.Wording.survey, object: filesystem.description, cause: "the survey is still running",
+            .timedOut, operation: FileFailure.Step.survey.rawValue, object: filesystem.description, cause: "the survey is still running",
             hint: "try again")
     }
 

@@ -87,7 +87,7 @@ extension LiveNode: VolumeUsageService {
         }
         return FileFailure(
             .noSpace, operation: failure.operation, object: failure.object, cause: "\(failure.cause), and old versions of \(holder)",
-            hint: "to free the space of this history, run \(command), then `atoll gc`")
+            hint: "to free the space of this history, run \(command), then `atoll gc`", reason: .diskFull)
     }
 
     private func historySurvey() async -> HistoryMeter.Survey {

@@ -63,7 +63,7 @@ package final class ReplicaRepair: Sendable {
                     "group \(damage.group): the other node has applied \(snapshot.index) entries, and the log here starts after entry \(group.compactedIndex); wait until it has caught up, or name another node"
                 )
             }
-            let acceptsSeeds = try GroupMachine(snapshot: content, group: damage.group).acceptsSeeds
+            let acceptsImages = try GroupMachine(snapshot: content, group: damage.group).acceptsImages
             let snapshots = try SnapshotStore(directory.snapshots)
             var kept: String?
             for finding in try snapshots.destroyed(damage.group) { kept = try snapshots.setAside(finding) }
@@ -71,8 +71,8 @@ package final class ReplicaRepair: Sendable {
             try writer.write(content)
             _ = try writer.finish()
             try record(snapshot, group)
-            // The clone is unfinished on the other node too. Its seed may be the damaged file, and is requested again if it is needed.
-            if acceptsSeeds { try snapshots.deleteSeeds(damage.group, keepsFiles: true) }
+            // The clone is unfinished on the other node too. Its image may be the damaged file, and is requested again if it is needed.
+            if acceptsImages { try snapshots.deleteImages(damage.group, keepsFiles: true) }
             return kept
         } catch {
             throw error as? NodeStartError ?? NodeStartError("\(error)")

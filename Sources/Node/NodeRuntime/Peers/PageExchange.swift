@@ -8,7 +8,7 @@ import ReplicaStorage
 import Storage
 import Transport
 
-/// The transfers of snapshots with stored pages, and of seeds: one piece for each round trip, and only the pages that the receiver lacks.
+/// The transfers of snapshots with stored pages, and of images: one piece for each round trip, and only the pages that the receiver lacks.
 ///
 /// Only the worker of `SnapshotExchange` uses it.
 final class PageExchange: @unchecked Sendable {
@@ -23,7 +23,7 @@ final class PageExchange: @unchecked Sendable {
     private struct Outgoing {
         let group: GroupID
         let node: NodeID
-        /// Empty for a seed.
+        /// Empty for an image.
         let metadata: [UInt8]
         var sender: PageSender
         var offset: UInt64 = 0
@@ -60,9 +60,9 @@ final class PageExchange: @unchecked Sendable {
 
     // MARK: Sending
 
-    func sendSeed(_ seed: GroupMachine, of group: GroupID, to node: NodeID) {
+    func sendImage(_ image: GroupMachine, of group: GroupID, to node: NodeID) {
         guard !outgoing.values.contains(where: { $0.group == group && $0.node == node && $0.metadata.isEmpty }) else { return }
-        send(PageSender(seed), of: group, metadata: [], to: node)
+        send(PageSender(image), of: group, metadata: [], to: node)
     }
 
     func send(_ sender: PageSender, of group: GroupID, metadata: [UInt8], to node: NodeID) {

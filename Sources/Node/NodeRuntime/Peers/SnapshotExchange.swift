@@ -73,22 +73,22 @@ final class SnapshotExchange: Sendable {
         }
     }
 
-    func saveSeed(_ seed: GroupMachine, of group: GroupID, token: WaitToken) {
+    func saveImage(_ image: GroupMachine, of group: GroupID, token: WaitToken) {
         worker.run { [self] in
             do throws(StorageError) {
                 guard isHere(group) else { throw .closed(path: snapshots.files.folder(of: group)) }
-                try snapshots.saveSeed(seed, of: group)
-                post(.seedSaved(group, token, failure: nil))
+                try snapshots.saveImage(image, of: group)
+                post(.imageSaved(group, token, failure: nil))
             } catch {
                 logger.warning("a clone's metadata cannot be saved", metadata: ["group": "\(group)", "error": "\(error)"])
-                post(.seedSaved(group, token, failure: "\(error)"))
+                post(.imageSaved(group, token, failure: "\(error)"))
                 collect()
             }
         }
     }
 
-    func sendSeed(_ seed: GroupMachine, of group: GroupID, to node: NodeID) {
-        worker.run { [self] in pages.sendSeed(seed, of: group, to: node) }
+    func sendImage(_ image: GroupMachine, of group: GroupID, to node: NodeID) {
+        worker.run { [self] in pages.sendImage(image, of: group, to: node) }
     }
 
     /// Whether the group's files may change: it is neither being deleted nor being loaded.
@@ -218,7 +218,7 @@ final class SnapshotExchange: Sendable {
             worker.run { [self] in
                 pages.arrived(attachment, token: token, of: group, at: offset, from: node, isAllowed: isHere(group)) { machine in
                     guard metadata.isEmpty else { return install(machine, of: group, metadata) }
-                    post(.seedReceived(group, machine))
+                    post(.imageReceived(group, machine))
                     return true
                 }
             }

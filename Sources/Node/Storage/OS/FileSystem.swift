@@ -56,7 +56,7 @@ package protocol OpenFile: AnyObject, Sendable {
     func readDirect(at offset: UInt64, scattering parts: [UnsafeMutableRawBufferPointer]) -> Bool
     /// Writes the parts consecutively, starting at `offset`. After an error, any number of bytes may have been written.
     func write(_ parts: [UnsafeRawBufferPointer], at offset: UInt64) throws(StorageError)
-    /// Writes without the page cache if possible. Address, length and offset are multiples of `DirectBlocks.size`.
+    /// Writes without the page cache if possible. Address, length and offset are multiples of `UncachedBlocks.size`.
     func writeDirect(_ blocks: UnsafeRawBufferPointer, at offset: UInt64) throws(StorageError)
     /// Makes everything written so far durable, with the size that is needed to read it.
     func sync() throws(StorageError)

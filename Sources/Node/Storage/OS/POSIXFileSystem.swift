@@ -140,7 +140,7 @@ private final class POSIXFile: OpenFile {
         direct.withLock { direct -> Int32 in
             if let direct { return direct }
             // A larger page would be shared with blocks that are being read.
-            guard getpagesize() == DirectBlocks.size else { return -1 }
+            guard getpagesize() == UncachedBlocks.size else { return -1 }
             let opened = Glibc.open("/proc/self/fd/\(descriptor)", access | O_CLOEXEC | atoll_open_direct)
             // A shortage of descriptors may be temporary, so the next call tries again.
             if opened >= 0 || errno != EMFILE && errno != ENFILE { direct = opened }
@@ -150,7 +150,7 @@ private final class POSIXFile: OpenFile {
 
     func readDirect(at offset: UInt64, scattering parts: [UnsafeMutableRawBufferPointer]) -> Bool {
         let direct = directDescriptor
-        return direct >= 0 && DirectReader.shared.read(direct, at: offset, scattering: parts, pages: pages)
+        return direct >= 0 && UncachedReader.shared.read(direct, at: offset, scattering: parts, pages: pages)
     }
 
     func writeDirect(_ blocks: UnsafeRawBufferPointer, at offset: UInt64) throws(StorageError) {

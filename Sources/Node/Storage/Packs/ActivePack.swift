@@ -29,7 +29,7 @@ final class ActivePack {
     }
 
     /// At the tail, which stays where it is. With `blocks` past the system's cache.
-    func write(_ parts: [UnsafeRawBufferPointer], through blocks: DirectBlocks?) throws(StorageError) {
+    func write(_ parts: [UnsafeRawBufferPointer], through blocks: UncachedBlocks?) throws(StorageError) {
         do throws(StorageError) {
             guard let blocks else { return try file.write(parts, at: tail) }
             isPadded = true
@@ -44,7 +44,7 @@ final class ActivePack {
 
     /// What is to go to the disk now, so that a sync finds little to do: whole pages, for the last one is written to again.
     func takeWriteback() -> (file: File, offset: UInt64, count: Int)? {
-        let end = tail - tail % UInt64(DirectBlocks.size)
+        let end = tail - tail % UInt64(UncachedBlocks.size)
         guard end >= writebackFrom + Self.writebackBytes else { return nil }
         defer { writebackFrom = end }
         return (file, writebackFrom, Int(end - writebackFrom))

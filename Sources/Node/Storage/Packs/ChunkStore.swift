@@ -76,7 +76,7 @@ package final class ChunkStore: @unchecked Sendable {
     let writer = Monitor()
     var active: ActivePack? { didSet { activeSince = options.now() } }
     private(set) var activeSince = Instant.zero
-    let blocks = DirectBlocks()
+    let blocks = UncachedBlocks()
     var nextPack: UInt64 = 1
     /// Whether all that the index said when the store was opened is durable.
     var isIndexSettled = false

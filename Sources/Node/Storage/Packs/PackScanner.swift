@@ -114,7 +114,7 @@ struct PackScanner {
 
     /// The zeros with which a direct write has filled up the file's last block, and that nobody has cut off.
     private mutating func isPadding(at offset: UInt64) throws(StorageError) -> Bool {
-        let block = UInt64(DirectBlocks.size)
+        let block = UInt64(UncachedBlocks.size)
         guard end % block == 0, end - offset < block else { return false }
         return try read(at: offset, count: Int(end - offset)).allSatisfy { $0 == 0 }
     }

@@ -57,7 +57,7 @@ package final class SnapshotStore: Sendable {
         return try begin("\(index)-\(term).snap", of: group, header: header)
     }
 
-    package func beginSeed(_ digest: Digest, of group: GroupID, pagedSize: UInt32) throws(StorageError) -> SnapshotWriter {
+    package func beginImage(_ digest: Digest, of group: GroupID, pagedSize: UInt32) throws(StorageError) -> SnapshotWriter {
         try begin(
             "\(digest.hex).seed", of: group, header: SnapshotFormat.header(group: group, index: 0, term: 0, meta: [], pagedSize: pagedSize))
     }
@@ -78,27 +78,27 @@ package final class SnapshotStore: Sendable {
         return try SnapshotWriter(file: file, folder: folder(group), target: target, header: header, system: system)
     }
 
-    private func seedPaths(_ group: GroupID) throws(StorageError) -> [String] {
+    private func imagePaths(_ group: GroupID) throws(StorageError) -> [String] {
         guard system.exists(folder(group)) else { return [] }
         return try system.names(folder(group)).filter { $0.hasSuffix(".seed") }.map { "\(folder(group))/\($0)" }
     }
 
-    /// Makes the names durable first, because the log may come to depend on them. Throws `.corrupt` if a seed is.
-    package func seeds(_ group: GroupID) throws(StorageError) -> [SnapshotInfo] {
-        let paths = try seedPaths(group)
+    /// Makes the names durable first, because the log may come to depend on them. Throws `.corrupt` if an image is.
+    package func images(_ group: GroupID) throws(StorageError) -> [SnapshotInfo] {
+        let paths = try imagePaths(group)
         if !paths.isEmpty { try system.syncDirectory(folder(group)) }
         return try paths.map { path throws(StorageError) in try SnapshotFormat.info(try system.file(path, .read)) }
     }
 
     /// Durable on return. With `keepsFiles`, it only renames them so that they are never read.
-    package func deleteSeeds(_ group: GroupID, keepsFiles: Bool = false) throws(StorageError) {
-        for path in try seedPaths(group) {
+    package func deleteImages(_ group: GroupID, keepsFiles: Bool = false) throws(StorageError) {
+        for path in try imagePaths(group) {
             if keepsFiles { try system.rename(path, to: path + ".damaged") } else { try system.remove(path) }
         }
         if system.exists(folder(group)) { try system.syncDirectory(folder(group)) }
     }
 
-    package func hasSeeds(_ group: GroupID) throws(StorageError) -> Bool { try !seedPaths(group).isEmpty }
+    package func hasImages(_ group: GroupID) throws(StorageError) -> Bool { try !imagePaths(group).isEmpty }
 
     /// The snapshots of a group, rising by index; those whose header or trailer is destroyed are left out.
     package func list(_ group: GroupID) throws(StorageError) -> [SnapshotInfo] {

@@ -34,12 +34,10 @@ struct Hello: Hashable, Sendable, XDRCodable {
     var flow: UInt32
     /// Whom the dialler means to reach; nil where it knows an address only (`sync`).
     var expects: NodeID?
-    /// The id of the sender's data directory. 0 where it is unknown, as below wire version 5.
+    /// The id of the sender's data directory. 0 where it is unknown.
     var directory: UInt64 = 0
     /// The id of the data directory with which the receiver has joined, or 0 if the sender does not know it.
     var expectedDirectory: UInt64 = 0
-
-    private var namesDirectories: Bool { newest >= 5 }
 
     func encode(to writer: inout XDRWriter) {
         writer.write(Self.magic)
@@ -53,7 +51,6 @@ struct Hello: Hashable, Sendable, XDRCodable {
         writer.write(purpose.rawValue)
         writer.write(flow)
         writer.write(expects)
-        guard namesDirectories else { return }
         writer.write(directory)
         writer.write(expectedDirectory)
     }
@@ -75,14 +72,16 @@ extension Hello {
         self.purpose = purpose
         flow = try reader.uint32()
         expects = try reader.optional()
-        if namesDirectories { (directory, expectedDirectory) = (try reader.uint64(), try reader.uint64()) }
+        // The rest is not read from a version that `objection` refuses.
+        guard newest >= Self.versions.lowerBound else { return }
+        (directory, expectedDirectory) = (try reader.uint64(), try reader.uint64())
     }
 
     /// Reads a hello of any version: a newer one may have more behind what is known here.
     init(header: [UInt8]) throws(XDRError) {
         var reader = XDRReader(header)
         try self.init(from: &reader)
-        if newest <= Self.versions.upperBound { try reader.finish() }
+        if Self.versions.contains(newest) { try reader.finish() }
     }
 }
 

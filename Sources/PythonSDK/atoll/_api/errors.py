@@ -96,12 +96,13 @@ def about_path(code: str, path: str, advice: str | None = None) -> exception.Err
 def from_response(response: httpx.Response, subject: str, path: str | None) -> exception.Error:
     """`subject` says what was attempted, and `path` is the file that the request was about.
 
-    This is the only place that reads the wording of a node's error. Callers decide by the class of the result.
+    Callers decide by the class of the result.
     """
     address = response.url.netloc.decode()
     try:
         error = response.json()["error"]
         code, target, cause, hint = (str(error[field]) for field in ("code", "object", "cause", "hint"))
+        reason = error.get("reason")
     except (ValueError, KeyError, TypeError):
         kind = NoResponseError if response.is_server_error else exception.ExecutionError
         return kind(f"cannot {subject}: {address} returned HTTP status {response.status_code}, which is not a response of Atoll's API")
@@ -111,24 +112,22 @@ def from_response(response: httpx.Response, subject: str, path: str | None) -> e
         expired = ExpiredError(f"cannot {subject}: {cause}")
         expired.clock_ns = int(response.headers["atoll-clock-ns"])
         return expired
-    if code == "unavailable" and hint == "send it again":
+    if code == "unavailable" and reason == "writes_lost":
         return RefusedError(f"cannot {subject}: {cause}; {hint}")
     if response.status_code == 416:
         return RangeError(f"cannot {subject}: {cause}")
-    if cause == "there is no such route":
-        return exception.ExecutionError(f"cannot {subject}: the node at {address} is older than this SDK; upgrade it")
     if path is not None and code in _ABOUT_PATH and not _is_about_filesystem(str(error.get("operation")), target, response.url.path):
         return about_path(code, path)
-    if cause.startswith("Invalid "):
+    if reason == "invalid_name":
         return exception.InvalidError(f"{cause}; {hint}")
-    if target.startswith("environment ") and code == "not_found":
+    if reason == "missing_environment":
         return MissingEnvironmentError(f"cannot {subject}: {target} does not exist; create it with `atoll environment create`")
     if error.get("operation") == "decode":
         # The target is a field of the request.
         return exception.InvalidError(f"cannot {subject}: invalid {target}: {cause}")
-    if cause == "it is no id of a file system":
+    if reason == "invalid_id":
         return InvalidIdError(f"cannot {subject}: {cause}; {hint}")
-    if cause.startswith("unknown region "):
+    if reason == "unknown_region":
         code = "invalid"
     hint = hint.replace("--exclusive --take-over", "with_mount_options(exclusive=True, take_over=True)")
     return _BY_CODE.get(code, exception.InvalidError)(f"cannot {subject}: {cause}" + (f"; {hint}" if hint else ""))

@@ -126,9 +126,7 @@ package final class NodePlugin: Sendable {
         var spec = resolved.spec
         spec[.group] = capability.group.map { .number(UInt64($0)) }
         // An exclusive writer has the whole volume, whose other sub-paths may belong to other pods.
-        if capability.isSingleWriter, attributes.kind == .volume, !spec.isReadOnly, !spec.isOn(.subPath), spec[.exclusive] != .off,
-            try await cluster.withClient(token, { try await VolumeLookup.supportsExclusiveWriters($0) })
-        {
+        if capability.isSingleWriter, attributes.kind == .volume, !spec.isReadOnly, !spec.isOn(.subPath), spec[.exclusive] != .off {
             spec[.exclusive] = .on
             if spec[.takeOver] == nil { spec[.takeOver] = .on }
             // The only writer is always current.

@@ -33,12 +33,6 @@ struct VolumeLookup {
         return (source, spec)
     }
 
-    static func supportsExclusiveWriters(_ client: APIClient) async throws -> Bool {
-        do throws(FileFailure) { return try await client.status().supportsExclusiveWriters } catch {
-            throw RPCError(error, "cannot read the cluster's feature level", missing: "try again")
-        }
-    }
-
     /// Fails if the mount is writable and the token is not. `body` also gets whether the token may write.
     private func inSession(on id: FilesystemID, at version: VersionID?, _ body: (ServerSession, Bool) async throws -> Void) async throws {
         let options = SessionOptions(readOnly: attributes.spec.isReadOnly && !attributes.creates, version: version)

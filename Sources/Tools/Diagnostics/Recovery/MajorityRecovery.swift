@@ -99,7 +99,7 @@ package struct MajorityRecovery {
                 Terminal.line(
                     "Unless a bucket holds it, content of \(subject(filesystem.group)) is lost: it has \(Terminal.escaped(health.condition))."
                 )
-            case .failure(let failure) where !failure.needsUpgradeToSurvey:
+            case .failure(let failure):
                 Terminal.line("The content of \(subject(filesystem.group)) could not be checked: \(Terminal.escaped(failure.cause)).")
             default: break
             }

@@ -25,7 +25,7 @@ struct ReplicaComparison {
                 checked.insert(node.id)
                 unchecked.formUnion(report.unchecked)
                 undecided.formUnion(report.undecided)
-            case .failure(let failure): refusal = failure.has(.missingRoute) ? "\(node.name) runs an older version" : failure.cause
+            case .failure(let failure): refusal = failure.cause
             }
         }
     }

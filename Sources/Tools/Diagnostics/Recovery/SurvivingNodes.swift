@@ -68,8 +68,7 @@ struct SurvivingNodes: Sendable {
         guard silent.isEmpty else { throw unanswered(silent.map(\.name), hint: "start it, then run the same command again") }
         return try asked.map { node, answer in
             do throws(FileFailure) { return try answer.get() } catch {
-                guard error.has(.missingRoute) else { throw CommandFailure(Self.operation, node.name, error.cause, hint: error.hint) }
-                throw CommandFailure(Self.operation, node.name, "it runs an older version", hint: "upgrade it first")
+                throw CommandFailure(Self.operation, node.name, error.cause, hint: error.hint)
             }
         }
     }

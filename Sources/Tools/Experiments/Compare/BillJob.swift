@@ -4,6 +4,7 @@ import Foundation
 import LocalCluster
 import Primitives
 import Reports
+import SettingsFiles
 import Workloads
 
 /// `atoll compare --writes`: checks the load, chooses the cluster's regions, and writes the monthly bill.
@@ -59,7 +60,7 @@ package struct BillJob: Sendable {
         let home = RegionID(job.primary ?? load.mainWriter)
         let added = given == nil ? Self.completion(of: names, nearestTo: home, in: whole) : []
         let map = try usage("") { try whole.restricted(to: names + added) }
-        var world = SimulatedWorld.Options(map: map, seed: 1, costs: .standard, version: AtollVersion.text)
+        var world = SimulatedWorld.Options(map: map, seed: 1, costs: .standard, version: Release.number)
         for region in map.regions { world.nodesPerRegion[region.id] = nodesPerRegion ?? zones ?? 1 }
         world.modelsMounts = true
         var run = BillRun(load, world: world)

@@ -57,7 +57,7 @@ struct BothWorlds: Sendable {
         if live.isKernelTCP, comparison.local != nil { map.betweenZones = Self.loopbackRoundTrip }
         // No two nodes of a local cluster share a zone.
         map.sameZone = map.betweenZones
-        var world = SimulatedWorld.Options(map: map, seed: Self.seed, costs: costs, version: AtollVersion.text)
+        var world = SimulatedWorld.Options(map: map, seed: Self.seed, costs: costs, version: Release.number)
         for name in nodes { world.nodesPerRegion[RegionID(name), default: 0] += 1 }
         world.slowStart = live.isKernelTCP
         world.modelsMounts = options.modelsMounts

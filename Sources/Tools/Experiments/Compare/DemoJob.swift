@@ -1,6 +1,7 @@
 import Console
 import Foundation
 import LocalCluster
+import Primitives
 import Reports
 
 /// `atoll demo`: runs a comparison on a temporary local cluster.

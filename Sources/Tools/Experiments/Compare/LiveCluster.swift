@@ -161,7 +161,7 @@ package final class LiveCluster: WorkloadClient {
         // Only an operations connection carries layouts.
         options.streamsOperations = true
         let streaming = APIClient(address: place.client.address, token: token, options: options)
-        guard let holders = streaming.holderReads() else {
+        guard let holders = streaming.directReadClient() else {
             await streaming.shutdown()
             return nil
         }

@@ -3,6 +3,7 @@ import Console
 import LocalCluster
 import Primitives
 import Reports
+import SettingsFiles
 import Workloads
 
 /// The links of a running cluster as they are now, which label its report. `--map` cannot change them; it supplies prices and positions.

@@ -4,6 +4,7 @@ import Foundation
 import LocalCluster
 import Primitives
 import Reports
+import SettingsFiles
 import Workloads
 
 /// `atoll compare --simulated`: checks the settings, runs one comparison, a sweep or the advisor, and writes the report.
@@ -85,7 +86,7 @@ package struct SimulatedComparisonJob: Sendable {
         options.faults = try job.checkedFaults(map: restricted, nodes: nodes)
         options.measuresReplication = !advise
         ComparisonJob.describe(&options)
-        var world = SimulatedWorld.Options(map: restricted, seed: seed, costs: costs, version: AtollVersion.text)
+        var world = SimulatedWorld.Options(map: restricted, seed: seed, costs: costs, version: Release.number)
         for region in restricted.regions { world.nodesPerRegion[region.id] = nodesPerRegion }
         world.modelsMounts = !job.usesModelledClient && !advise
         return (SimulatedComparison(options: options, world: world), whole)

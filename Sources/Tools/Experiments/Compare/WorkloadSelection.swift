@@ -3,6 +3,7 @@ import Console
 import FileTrace
 import Foundation
 import Primitives
+import SettingsFiles
 import Workloads
 
 /// The workloads of a comparison: built-in ones, files, and a recorded trace.

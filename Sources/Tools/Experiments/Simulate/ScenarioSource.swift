@@ -1,5 +1,6 @@
 import Comparison
 import Primitives
+import SettingsFiles
 package import Simulation
 import Storage
 import StorageSimulation

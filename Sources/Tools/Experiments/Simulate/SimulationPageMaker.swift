@@ -35,7 +35,7 @@ struct SimulationPageMaker {
         // As with `compare`: more machines of a region only make it slower to simulate.
         for region in nodes.keys.sorted() { nodes[region] = min(nodes[region] ?? 1, 3) }
         let run = ScenarioPlanning(
-            map: map, home: home, nodesPerRegion: nodes, seed: record.seed, version: "atoll \(AtollVersion.text)")
+            map: map, home: home, nodesPerRegion: nodes, seed: record.seed, version: "atoll \(Release.number)")
         do {
             planning = try await run.run { Terminal.error($0) }
         } catch {
@@ -45,7 +45,7 @@ struct SimulationPageMaker {
 
     var summary: SimulationSummary {
         var summary = SimulationSummary(
-            title: scenario.title, scenario: scenario.name, version: "atoll \(AtollVersion.text)", command: record.repeatLine,
+            title: scenario.title, scenario: scenario.name, version: "atoll \(Release.number)", command: record.repeatLine,
             seed: record.seed, traceHash: record.traceHash, simulated: record.simulated, events: record.events,
             failedOperations: record.statistics.failedOperations,
             map: ComparisonReport.MapSummary(map, primary: home, shaping: "simulated") { _, _ in nil },

@@ -1,5 +1,6 @@
 import Console
 import Foundation
+import Primitives
 import Reports
 import Simulation
 

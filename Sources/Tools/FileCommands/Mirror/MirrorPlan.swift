@@ -38,7 +38,7 @@ struct MirrorPlan: Sendable {
             plan.replaces = root.stored != nil
             return plan
         }
-        let counter: StoredWriter = StoredWriter(files: files, options: options, usesBatches: false, root: root.item.remote)
+        let counter: StoredWriter = StoredWriter(files: files, options: options, root: root.item.remote)
         var walk: UploadWalk = UploadWalk(root, source, files)
         while let listings = try await walk.next(onlyStored: true) {
             for listing in listings {

@@ -34,7 +34,7 @@ final class MirrorUndo: Sendable {
 
     private struct State {
         var effect: Effect
-        var snapshot: Task<FileSnapshot?, any Error>?
+        var snapshot: Task<FileSnapshot, any Error>?
         var point: String?
         var expires: WallTime?
         var roots: Set<FilePath> = []
@@ -57,12 +57,12 @@ final class MirrorUndo: Sendable {
     /// Takes the snapshot of a network file system, once.
     func prepare(_ files: Files) async throws {
         guard verb.kind == .nfs else { return }
-        let task = state.withLock { state -> Task<FileSnapshot?, any Error> in
-            let started: Task<FileSnapshot?, any Error> = state.snapshot ?? Task { try await MirrorUndo.takeSnapshot(files) }
+        let task = state.withLock { state -> Task<FileSnapshot, any Error> in
+            let started: Task<FileSnapshot, any Error> = state.snapshot ?? Task { try await MirrorUndo.takeSnapshot(files) }
             state.snapshot = started
             return started
         }
-        guard let snapshot = try await task.value else { return }
+        let snapshot = try await task.value
         state.withLock { state in
             state.point = snapshot.name
             state.expires = snapshot.expires
@@ -104,18 +104,13 @@ final class MirrorUndo: Sendable {
         return ([heading] + summary.commands).joined(separator: "\n  ")
     }
 
-    /// Nil if the cluster is too old.
-    private static func takeSnapshot(_ files: Files) async throws -> FileSnapshot? {
+    private static func takeSnapshot(_ files: Files) async throws -> FileSnapshot {
         do throws(FileFailure) { return try await files.client.takeTemporarySnapshot(of: files.filesystem) } catch {
-            guard error.code == .notSupported else {
-                var failure: CommandFailure = CommandFailure(error, files.names.operation)
-                failure.object = files.label
-                failure.cause = "nothing was deleted or replaced, because the snapshot for undoing that failed: \(error.cause)"
-                failure.exitCode = 1
-                throw failure
-            }
-            Terminal.error("warning: this run cannot be undone, because the cluster's version has no temporary snapshots; upgrade it")
-            return nil
+            var failure: CommandFailure = CommandFailure(error, files.names.operation)
+            failure.object = files.label
+            failure.cause = "nothing was deleted or replaced, because the snapshot for undoing that failed: \(error.cause)"
+            failure.exitCode = 1
+            throw failure
         }
     }
 }

@@ -10,13 +10,13 @@ struct DirectDownloads: FileSession {
     private static let minimumBytes: UInt64 = 1 << 20
 
     private let files: Files
-    private let holders: HolderReads
+    private let holders: DirectReadClient
     /// Sends only `locate`, which needs an operations connection.
     private let locator: APIClient
 
     /// Nil for a network file system, and if direct reads are turned off. End it with `shutdown`.
     init?(_ files: Files) {
-        guard files.filesystem.kind == .volume, let holders = files.client.holderReads() else { return nil }
+        guard files.filesystem.kind == .volume, let holders = files.client.directReadClient() else { return nil }
         var options: APIClientOptions = APIClientOptions(timeout: .seconds(2), retryFor: .zero)
         options.streamsOperations = true
         self.files = files

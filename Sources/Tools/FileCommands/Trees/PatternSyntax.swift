@@ -1,5 +1,5 @@
-import Comparison
 import Console
+import SettingsFiles
 import Workloads
 
 /// Reads the patterns of `--exclude` and `--exclude-from`.

@@ -9,8 +9,6 @@ struct StoredWriter: Sendable {
 
     let files: Files
     let options: TransferOptions
-    /// False for the nodes of older releases.
-    let usesBatches: Bool
     /// The top of the tree.
     let root: FilePath
     /// Without it, `delete` only counts.
@@ -23,10 +21,6 @@ struct StoredWriter: Sendable {
     /// In order, up to the first that fails.
     func apply(_ changes: [Change]) async throws {
         if options.isDryRun { return }
-        guard usesBatches else {
-            for change in changes { try await files.names.run(change.path) { try await files.perform(change.operation) } }
-            return
-        }
         var writer = BatchWriter()
         for change in changes { writer.add(change.operation, at: change.path) }
         try await send(writer)

@@ -93,7 +93,6 @@ final class TreeDownload: Sendable {
     // MARK: Files
 
     private func fetchFiles() async throws {
-        let usesBatches = tree.count > 1 ? try await files.client.acceptsBatches(files.session) : false
         try await withThrowingTaskGroup(of: TaskWindow.Weight.self) { group in
             var window = TaskWindow()
             var budget = BatchBudget()
@@ -103,7 +102,7 @@ final class TreeDownload: Sendable {
                     let item = directory.item.child(entry)
                     let fetch = options.force && directory.local == .directory ? try plan(item) : Fetch(item: item)
                     let stored: FileAttributes = item.attributes
-                    guard usesBatches, stored.type == .file, stored.size <= ChangeBatch.fileLimit, !stored.hasACL else {
+                    guard tree.count > 1, stored.type == .file, stored.size <= ChangeBatch.fileLimit, !stored.hasACL else {
                         try await window.start(.file, in: &group) { try await self.fetchAlone(fetch) }
                         continue
                     }

@@ -163,7 +163,7 @@ final class TreeUpload: Sendable {
                     for (name, status) in listing.local.entries where !status.isDirectory {
                         let item = listing.directory.child(name, status)
                         let upload = try await plan(item, over: listing.stored[Array(name.utf8)], directory: index)
-                        let isAlone = !writer.usesBatches || (status.isLink ? upload.candidate != nil : status.size > ChangeBatch.fileLimit)
+                        let isAlone = status.isLink ? upload.candidate != nil : status.size > ChangeBatch.fileLimit
                         guard isAlone || budget.startsRequest(item.remote, size: status.size) else {
                             batch.append(upload)
                             continue

@@ -3,7 +3,6 @@ import Console
 import Foundation
 import LocalCluster
 import Primitives
-import Reports
 
 extension FilesystemVerb {
     /// A subcommand on the file system `name`, ready to paste into a shell. `path` begins with a slash.

@@ -21,8 +21,3 @@ package enum ContentChecks {
         }
     }
 }
-
-extension FileFailure {
-    /// Whether a survey failed because some node runs an older version.
-    package var needsUpgradeToSurvey: Bool { has(.missingRoute) || code == .notSupported }
-}

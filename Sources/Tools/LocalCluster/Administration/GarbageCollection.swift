@@ -51,8 +51,8 @@ package enum GarbageCollection {
             let more = destroyed.count > 20 ? " and \(destroyed.count - 20) more" : ""
             if !destroyed.isEmpty { Terminal.error(Terminal.escaped("Emptied the trash: \(names)\(more) can no longer be undeleted.")) }
             return destroyed
-        // An older node has no trash, and the collection itself reports a refused token.
-        case .failure(let failure)? where failure.code == .notSupported || failure.code == .permissionDenied: break
+        // The collection itself reports a refused token.
+        case .failure(let failure)? where failure.code == .permissionDenied: break
         case .failure(let failure)?: Terminal.error(Terminal.escaped("warning: the trash may not have been emptied: \(failure.cause)"))
         case nil: if !live.isEmpty { Terminal.error("warning: the trash may not have been emptied: the node did not answer") }
         }
@@ -114,7 +114,7 @@ package enum GarbageCollection {
         } catch {
             if error.has(.tokenRejected) { refusal = error }
             report.state = error.code.isRetryable || error.code == .timedOut ? "unreachable" : "failed"
-            report.failure = error.code == .notFound ? "the node runs an older version without this command" : error.cause
+            report.failure = error.cause
         }
         progress.update(base, report)
         await client.shutdown()

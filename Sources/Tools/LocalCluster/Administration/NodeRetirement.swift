@@ -75,7 +75,7 @@ package enum NodeRetirement {
                 let isSole = health.soleHolders.contains(node.name)
                 endangered.append((filesystem, ": " + (isSole ? "no other reachable node has some of its content" : health.condition)))
             case .success: break
-            case .failure(let failure): if !failure.needsUpgradeToSurvey { unchecked.append((filesystem, ": \(failure.cause)")) }
+            case .failure(let failure): unchecked.append((filesystem, ": \(failure.cause)"))
             }
         }
         list(endangered, "\(node.name) may have the last copies of content of these file systems:", show)

@@ -1,6 +1,6 @@
-import Comparison
 import Console
 import Foundation
+import SettingsFiles
 
 /// The layout requested for a local cluster. An unset value keeps that of the existing cluster, or takes the default for a new one.
 package struct ClusterRequest: Sendable {

@@ -1,7 +1,7 @@
-import Comparison
 import Console
 import Foundation
 import Primitives
+import SettingsFiles
 import Transport
 package import Workloads
 

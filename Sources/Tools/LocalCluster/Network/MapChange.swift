@@ -1,7 +1,7 @@
-import Comparison
 import Console
 import Foundation
 import Primitives
+import SettingsFiles
 import Workloads
 
 /// The replacement of an existing local cluster's region map. Running nodes get the new links at once, and link faults stay in effect.

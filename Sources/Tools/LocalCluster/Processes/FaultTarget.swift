@@ -48,7 +48,7 @@ package struct FaultTarget {
         _ = try running(operation)
         guard try await ClusterNodes(file, directory).ask(for: operation, [node], { try await $0.stallDisk(true) }).isEmpty else { return }
         throw CommandFailure(
-            operation, node.name, "it did not confirm within 2 s; it may be paused, or run an older version",
+            operation, node.name, "it did not confirm within 2 s; it may be paused",
             hint: "run `atoll fault restart \(node.name)`, then repeat the command")
     }
 

@@ -98,8 +98,8 @@ struct DeadMount {
             }
         } catch {
             await nodes.shutdown()
-            if left.isInTrash(error) { return Outcome(isKept: true) }
-            guard error.code == .notFound, error.has(.inOpenSession) else { throw error }
+            if error.has(.inTrash) { return Outcome(isKept: true) }
+            guard error.code == .notFound, error.failed(in: .openSession) else { throw error }
             return Outcome(loss: "its volume has been deleted: uncommitted changes are lost")
         }
         await nodes.shutdown()

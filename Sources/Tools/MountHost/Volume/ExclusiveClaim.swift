@@ -55,7 +55,7 @@ struct ExclusiveClaim: Sendable {
                 _ = try await Self.send(.resume(.changeWriter(.release(claim: number))), about: volume, to: node)
                 return
             } catch {
-                if let open, error.has(.inTrash(volume)) {
+                if let open, error.has(.inTrash) {
                     let release = FileOperation.resume(.changeWriter(.release(claim: number)))
                     _ = try? await open.node.perform(release, session: open.session, payload: nil, within: Self.bound)
                 }

@@ -135,9 +135,7 @@ extension MountRun {
             let catchUp = FileOperation.resume(.prepareReload(.latest, discard: true))
             value = try await node.client.perform(catchUp, session: session, within: Self.recoveryBound).outcome.value
         } catch {
-            // A node below feature level 7 does not know the request.
-            guard error.code == .invalid else { throw unrecovered(error) }
-            return false
+            throw unrecovered(error)
         }
         guard case .session(let status) = value else { return false }
         return status.writer == nil && status.latest == status.version && status.origin?.ownVersions.isEmpty ?? true

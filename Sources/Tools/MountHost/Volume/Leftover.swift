@@ -48,7 +48,6 @@ struct Leftover {
     var mayHaveChanges: Bool { journal.map { $0.hasSavedChanges || $0.hasUnsavedChanges } ?? true }
 
     /// Whether `failure` says that its volume is deleted, and can still be undeleted.
-    func isInTrash(_ failure: FileFailure) -> Bool { FilesystemID(record.filesystem).map { failure.has(.inTrash($0)) } ?? false }
 
     /// Its changes are committed under the claim of the mount that made them.
     func withClaim(_ options: SessionOptions) -> SessionOptions {
@@ -113,7 +112,7 @@ struct Leftover {
             let failure: FileFailure
             do throws(FileFailure) { return try await node.status(of: session) } catch { failure = error }
             // The session is only suspended.
-            if isInTrash(failure), mayHaveChanges { throw failure }
+            if failure.has(.inTrash), mayHaveChanges { throw failure }
             if journal?.hasUnsavedChanges == false || failure.code == .stale { return nil }
             // The mount's own token file has changed, so no retry could reach that session.
             if failure.has(.otherToken), journal != nil, record.tokenFile.flatMap({ try? TokenFile.first($0) }) == node.client.token {
@@ -150,7 +149,7 @@ extension RegionNodes.Node {
             do throws(FileFailure) {
                 _ = try await client.perform(.close(handle: .longestOpen, abandon: false), session: status.session, within: .seconds(20))
             } catch {
-                // None is left, or the node is of an older version and knows no such handle.
+                // None is left.
                 if error.code == .badHandle { break }
                 if error.code == .unavailable || error.code == .timedOut { throw error }
                 Terminal.error("the latest writes to a file were lost: \(Terminal.escaped(error.description))")

@@ -47,7 +47,7 @@ struct MountTagging {
 
     /// Nil if `version` has exactly the content that the mount shows: its snapshot, and its own commits.
     private func unseenChanges(in version: VersionID, _ status: SessionStatus) async throws(FileFailure) -> String? {
-        guard let origin = status.origin else { return "its node is too old to report whether other clients have committed" }
+        guard let origin = status.origin else { return "its session does not keep its snapshot" }
         guard origin.version != version else { return nil }
         guard origin.version < version else { return "the mount has moved past \(version) meanwhile" }
         let own = Set(origin.ownVersions)

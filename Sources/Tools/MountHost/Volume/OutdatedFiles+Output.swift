@@ -4,7 +4,7 @@ import FUSEMount
 
 // The same JSON fields are in a mount's reply, and in the output of `volume reload` and `volume status`.
 extension OutdatedFiles {
-    /// Nil if the reply has no such fields, as that of an older mount.
+    /// Nil if the reply has no such fields.
     init?(fieldsOf json: JSON) {
         guard let count = json["outdated_file_count"]?.uint64, let paths = try? json.strings("outdated_files") else { return nil }
         self.init(paths: paths, count: Int(clamping: count))

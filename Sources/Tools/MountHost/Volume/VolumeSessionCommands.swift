@@ -152,9 +152,7 @@ package enum VolumeSessionCommands {
         let health: ContentHealth
         do throws(FileFailure) { health = try await connection.client.content(of: volume.id, since: .now, until: .now + .seconds(2)) } catch
         {
-            if !error.needsUpgradeToSurvey {
-                Terminal.error("warning: its content was not checked (\(Terminal.escaped(error.cause))); run `atoll check content`")
-            }
+            Terminal.error("warning: its content was not checked (\(Terminal.escaped(error.cause))); run `atoll check content`")
             return status
         }
         if health.unreachableChunks > 0 { Terminal.error(Terminal.escaped("warning: it has \(health.condition); \(health.advice)")) }
@@ -169,7 +167,7 @@ package enum VolumeSessionCommands {
         Terminal.error("warning: cannot measure live and history bytes: \(Terminal.escaped(failure.cause))")
     }
 
-    /// Nil, with a warning, if the node runs an older version or takes too long: the rest of the status is still shown.
+    /// Nil, with a warning, if the node takes too long: the rest of the status is still shown.
     private static func measure(_ volume: FilesystemReport, _ connection: Connection) async -> VolumeUsage? {
         do {
             return try await connection.client.usage(of: volume.id, within: .seconds(10))

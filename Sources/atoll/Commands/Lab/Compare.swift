@@ -3,6 +3,7 @@ import Comparison
 import Console
 import Experiments
 import Reports
+import SettingsFiles
 import Workloads
 
 /// `atoll compare`: what a single-region file system costs, what a replicated volume costs, and

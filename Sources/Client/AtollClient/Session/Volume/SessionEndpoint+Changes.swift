@@ -23,8 +23,8 @@ extension SessionEndpoint {
         for handle in unflushed { try await flushImplicitly(handle, for: operation) }
         guard let scope else {
             if operation.readsNames { try await awaitAbandonedChanges(before: operation) }
-            guard let view, operation.readsView, snapshot.acceptsMountSteps else { return try await insistently(operation, nil, nil) }
-            return try await insistently(.mount(.inView(view, operation)), nil, nil)
+            guard let view, operation.readsView else { return try await insistently(operation, nil) }
+            return try await insistently(.mount(.inView(view, operation)), nil)
         }
         let reply = try await change(operation, payload, in: scope, view: view)
         if case .write(let handle, _) = operation, isOverUnflushedLimit(handle) { try await flushImplicitly(handle, for: operation) }
@@ -153,7 +153,7 @@ extension SessionEndpoint {
                 do throws(FileFailure) { result = .success(try await call(request, payload, link, nil)) } catch { result = .failure(error) }
             } else {
                 state.withLock { ($0.volume.hasStaged, $0.volume.plainVersion) = (true, nil) }
-                let cause = "its reply was lost, and nodes below feature level 7 cannot say whether it took effect"
+                let cause = "its reply was lost while the session had no checkpoint, so its outcome is unknown"
                 result = .failure(FileFailure(.ioError, operation: operation.name, object: operation.object, cause: cause))
             }
             if case .failure(let failure) = result, await mayGoOn(failure, operation, link, &isUncertain) {

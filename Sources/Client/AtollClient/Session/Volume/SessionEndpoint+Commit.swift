@@ -291,7 +291,7 @@ extension SessionEndpoint {
         }
     }
 
-    /// Makes the session resumable if the node allows it, and takes a checkpoint if one is missing or outdated. Returns false if that
+    /// Makes the session resumable, and takes a checkpoint if one is missing or outdated. Returns false if that
     /// failed. Call it before the first change; `keepAlive` repeats it.
     @discardableResult
     package func maintainCheckpoint() async -> Bool { await maintainCheckpoint(isForced: false) }

@@ -9,7 +9,7 @@ import Synchronization
 extension SessionEndpoint {
     /// Waits while the node has no lease. Fails with `readOnly` once a takeover has begun.
     func confirmWriter(until end: ContinuousClock.Instant?) async throws(FileFailure) {
-        guard options.claim != 0, !isReadOnly, state.withLock({ $0.volume.nextLeaseRequest.map { $0 <= .now } ?? true }) else { return }
+        guard options.claim != 0, !isReadOnly else { return }
         var pause = Duration.milliseconds(20)
         while true {
             let link = try await present(until: end, .sessionStatus)
@@ -19,22 +19,13 @@ extension SessionEndpoint {
             let failure: FileFailure
             do throws(FileFailure) {
                 _ = try await call(operation, nil, link, end)
-                state.withLock { ($0.volume.hasHeldLease, $0.volume.nextLeaseRequest) = (true, nil) }
                 return
             } catch { failure = error }
             guard !Task.isCancelled else { throw failure }
 
-            // Below feature level 20 there are no leases, and an older node does not know the request. Levels never fall, so after a
-            // lease this only means that the node's catalog is behind.
-            let isUnsupported = failure.code == .notSupported || failure.code == .invalid
-            if isUnsupported, !state.withLock({ $0.volume.hasHeldLease }) {
-                state.withLock { $0.volume.nextLeaseRequest = ContinuousClock.now + Self.heartbeat }
-                return
-            }
-            if let end, end <= .now, failure.isTransient || isUnsupported { throw Self.late(operation, failure) }
-            var (mayRepeat, isUncertain) = (isUnsupported, false)
-            if !mayRepeat { mayRepeat = await mayGoOn(failure, operation, link, &isUncertain) }
-            guard mayRepeat else {
+            if let end, end <= .now, failure.isTransient { throw Self.late(operation, failure) }
+            var isUncertain = false
+            guard await mayGoOn(failure, operation, link, &isUncertain) else {
                 explainRefusal(failure)
                 throw failure
             }

@@ -27,7 +27,7 @@ extension SessionEndpoint {
         if volume.lostView != nil {
             loss = .view(cause: "it was lost earlier")
         } else if volume.checkpoint == nil, volume.plainVersion == nil, options.version == nil {
-            let cause = volume.isAdopted ? "an earlier mount staged them" : "the cluster was below feature level 7 when it was opened"
+            let cause = volume.isAdopted ? "an earlier mount staged them" : "the session had no checkpoint"
             loss = .view(cause: cause)
         } else if volume.checkpoint != nil, let cause = volume.journal.tear {
             loss = volume.journal.attempt == nil ? .changes(cause: cause) : .view(cause: cause)

@@ -5,7 +5,7 @@ import Primitives
 
 /// What a `SessionEndpoint` knows about a volume's session, and what it needs to rebuild that session.
 struct VolumeState: Sendable {
-    /// Whether the node's session accepts sequenced changes. Nodes below feature level 7 have no such sessions.
+    /// Whether the node's session accepts sequenced changes. False until its first checkpoint, and again after it has lost its snapshot.
     var isResumable = false
     /// The parts of the last checkpoint. With `journal` they give the session's present state.
     var checkpoint: [KeptWrite]?
@@ -43,10 +43,6 @@ struct VolumeState: Sendable {
     var setAside: ConflictSummary?
     /// Why the last background commit was refused, if a retry would be too. Syncs fail with it until a commit succeeds.
     var commitRefusal: FileFailure?
-    /// A node has confirmed the exclusive writer's lease, so the cluster supports leases.
-    var hasHeldLease = false
-    /// Set while the cluster does not: when to ask again.
-    var nextLeaseRequest: ContinuousClock.Instant?
     /// Changes in flight whose callers have given up.
     var abandoned = 0
     /// Those of them that may change names.
@@ -82,7 +78,7 @@ struct VolumeState: Sendable {
             if count != reloads { snapshot.epoch += 1 }
             if count != reloads ?? count { plainVersion = nil }
             (reloads, snapshot.acceptsBatches) = (count, status.acceptsBatches)
-            (snapshot.view, snapshot.acceptsMountSteps) = (count, status.acceptsMountSteps)
+            snapshot.view = count
         }
         isCutOff = status.lag.count { $0.isInTouch } * 2 <= status.lag.count
     }

@@ -22,8 +22,8 @@ struct CommitScratch {
     var publication: Publication?
     /// The log entry that publishes the change set.
     private(set) var pending: PendingCommit?
-    /// The conflicts that the session met before this commit. Set once the session has taken over the commit's result.
-    private(set) var earlierConflicts: [ConflictRecord]?
+    /// Set once the session has taken over the commit's result.
+    private(set) var hasMovedSession = false
     /// The version that the commit published, or the newest version if nothing was staged.
     private(set) var published: VersionID?
     /// The regions that were asked to confirm the commit. Their positions number the steps, because the plan may change meanwhile.
@@ -58,5 +58,5 @@ struct CommitScratch {
     mutating func beginPublishing(_ commit: PendingCommit) { pending = commit }
 
     mutating func notePublished(_ version: VersionID) { published = version }
-    mutating func noteTakenOver(conflicts: [ConflictRecord]) { earlierConflicts = conflicts }
+    mutating func noteSessionMoved() { hasMovedSession = true }
 }

@@ -37,19 +37,10 @@ extension VolumeCommitter {
     {
         var info = CommitInfo(
             ifUnchanged: options.ifUnchanged, session: session.id.rawValue, author: node.settings.region.name, message: message)
-        guard node.supports(.fencing) else {
-            guard session.options.claim == 0 else {
-                throw .failure(node.unsupported(.fencing, operation: "commit", object: "of an exclusive writer"))
-            }
-            // The log cannot set recovered changes aside, but it can refuse them if they would overwrite a file.
-            if options.isRecovered { info.ifUnchanged = true }
-            return info
-        }
         if options.setsAside { info.flags.insert(.setsAside) }
         if options.isRecovered, node.settings.mutant != .recoveryUnchecked { info.flags.insert(.recovered) }
-        if options.yields, node.supports(.writerHolds) { info.flags.insert(.yields) }
-        if node.supports(.undoHistory) { info.flags.insert(.keepsUndo) }
-        if node.supports(.unlinkedRenames) { info.flags.insert(.keepsFilesApart) }
+        if options.yields { info.flags.insert(.yields) }
+        info.flags.formUnion([.keepsUndo, .keepsFilesApart])
         info.claim = session.options.claim
         if node.settings.mutant == .formerWriterAdmitted {
             info.claim = try NamespaceProposer.latest(session, .commit(options), node).writers.current?.claim ?? 0
@@ -69,11 +60,10 @@ extension VolumeCommitter {
             throw .refusal(.invalid, operation, "a writer's name has at most \(ExclusiveWriter.nameBytes) bytes")
         }
         if case .lease = change { throw .refusal(.invalid, operation, "only nodes change a lease") }
-        guard node.supports(.fencing) else { throw .failure(node.unsupported(.fencing, operation: "mount", object: "exclusively")) }
         // A claim that is proposed during an outage could take effect after its client has given up.
         try NamespaceProposer.followLeader(session.group, &node, &progress)
         var proposal = change
-        if case .claim(let nonce, let name, takeOver: true) = change, node.supports(.writerLeases), !progress.hasBegun(Step(.propose, 1)) {
+        if case .claim(let nonce, let name, takeOver: true) = change, !progress.hasBegun(Step(.propose, 1)) {
             proposal = try prepareTakeover(nonce: nonce, name: name, session, operation, &volumes, &node, &progress)
         }
         try NamespaceProposer.apply(.changeWriter(proposal), session, operation, &node, &progress)
@@ -87,13 +77,9 @@ extension VolumeCommitter {
         _ conflict: UInt64, _ session: SessionContext, _ operation: FileOperation, _ node: inout NodeServices, _ mover: inout ContentMover,
         _ progress: inout RequestProgress
     ) throws(Interrupt) -> CommitReceipt {
-        guard node.supports(.fencing) else {
-            throw .failure(node.unsupported(.fencing, operation: operation.name, object: operation.object))
-        }
         if !progress.hasBegun(Step(.propose)) { try CommitDurability.requireAllRegions(session, node) }
         var info = CommitInfo(author: node.settings.region.name, message: "apply conflict \(conflict)")
-        if node.supports(.pathMerges) { info.flags.insert(.byPath) }
-        if node.supports(.unlinkedRenames) { info.flags.insert(.keepsFilesApart) }
+        info.flags.formUnion([.byPath, .keepsFilesApart])
         let applied = try NamespaceProposer.propose(
             .resolveConflict(id: conflict, .apply(info)), session, operation, Step(.propose), &node, &progress)
         guard case .committed(let commit) = applied.result else { throw .unexpected(operation) }

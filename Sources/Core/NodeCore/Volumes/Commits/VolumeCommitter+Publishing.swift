@@ -163,8 +163,6 @@ extension VolumeCommitter {
                 node.isLargeChange(from: volume.base, to: pending.tree) || node.isLargeChange(from: pending.tree, to: volume.staged.tree)
                 || !stays && mayRenumberMany(volume, node)
             try advance(session.id, in: scope, isLarge: isLarge, &volumes, &node, &progress) { volume in
-                // The receipt reports these; those of an earlier commit wait for the next receipt.
-                if scope == .main { volume.overtaken = [] }
                 let hasLeftovers = !volume.staged.tree.records.isIdentical(to: pending.tree.records)
                 // Leftovers are carried over only from a tree that has the volume's numbers and fingerprints.
                 let hasStayed = !volume.published.isEmpty || !volume.origin.ownVersions.isEmpty
@@ -204,7 +202,7 @@ extension VolumeSession {
         guard !staged.tree.records.isIdentical(to: pending.tree.records) else { return move(to: latest, renumbering: commit.renumbering) }
         guard
             let carried = try? latest.restaging(
-                staged, since: pending.tree, base: base, commit: commit.renumbering, byPath: commitForm == .byPath, context: context)
+                staged, since: pending.tree, base: base, commit: commit.renumbering, context: context)
         else { return nil }
         let published = Set(pending.placed)
         let copies = placements.filter { !published.contains($0) }
@@ -218,7 +216,6 @@ extension VolumeSession {
         staged = carried.session
         placements = copies
         changes = 1
-        overtaken += carried.conflicts.prefix(VolumeCommit.maximumConflicts - min(overtaken.count, VolumeCommit.maximumConflicts))
         return renumbering
     }
 }

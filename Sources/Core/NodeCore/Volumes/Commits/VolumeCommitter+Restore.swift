@@ -11,12 +11,7 @@ extension VolumeCommitter {
         _ progress: inout RequestProgress
     ) throws(Interrupt) -> FileValue {
         let operation: FileOperation = .versions(.restore(restore))
-        if !progress.hasBegun(Step(.propose)) {
-            guard node.supports(.pathRestores) else {
-                throw .failure(node.unsupported(.pathRestores, operation: operation.name, object: operation.object))
-            }
-            try CommitDurability.requireAllRegions(session, node)
-        }
+        if !progress.hasBegun(Step(.propose)) { try CommitDurability.requireAllRegions(session, node) }
         var info: CommitInfo = CommitInfo(author: node.settings.region.name, message: restoreMessage(restore))
         info.flags.insert(.keepsUndo)
         info.claim = session.options.claim

@@ -11,24 +11,13 @@ import Primitives
 /// session to the result, and waits for the regions that the client named (`CommitDurability`). A proposal whose outcome is unknown stays
 /// in the session as a `PendingCommit`, and the next commit settles it first, so a commit never conflicts with itself.
 enum VolumeCommitter {
-    /// Commits in the newest form that the cluster can apply. If the volume refuses a content patch, the commit starts again,
-    /// once, with whole content.
+    /// If the volume refuses a content patch, the commit starts again, once, with whole content.
     static func commit(
         _ options: CommitOptions, _ session: SessionContext, _ operation: FileOperation, _ volumes: inout VolumeSessions,
         _ node: inout NodeServices, _ mover: inout ContentMover, _ progress: inout RequestProgress
     ) throws(Interrupt) -> FileValue {
-        var form: VolumeChanges.Form = node.supports(.incrementalCommits) ? .incremental : .original
-        if options.ifUnchanged, node.supports(.conditionalRemovals) { form = .conditional }
-        if node.supports(.mergedLinks) { form = options.ifUnchanged ? .conditionalKeepingLinks : .keepingLinks }
-        if node.supports(.separateMerges), node.settings.mutant != .attributesMergedWithContent {
-            form = options.ifUnchanged ? .conditionalSeparating : .separating
-            if node.supports(.pathMerges) { form = .byPath }
-        }
-        let sendsPatches = form.isIncremental && !progress.commitsWholeContent
-        _ = volumes.update(session.id) {
-            $0.commitForm = form
-            $0.sendsPatches = sendsPatches
-        }
+        let sendsPatches = !progress.commitsWholeContent
+        _ = volumes.update(session.id) { $0.sendsPatches = sendsPatches }
         do throws(Interrupt) {
             return try commitOnce(options, session, operation, &volumes, &node, &mover, &progress)
         } catch {
@@ -92,7 +81,6 @@ enum VolumeCommitter {
             guard let work = try publication(options, volume, session, &node, &progress) else {
                 return .receipt(try nothingToCommit(options, session, operation, &volumes, &node, &mover, &progress))
             }
-            try refuseOvertaken(options, volume, session, operation)
             progress.commit.publication = work
             if !progress.commit.leavesOutOpenFiles {
                 _ = volumes.update(session.id) { volume in for id in volume.openFiles.ids { volume.openFiles.settle(id, in: work.tree) } }
@@ -109,17 +97,17 @@ enum VolumeCommitter {
         CommitDurability.countMajority(session.group, &node, &progress)
         // The commit is published. Even if the waits below fail, it must not be published again.
         progress.commit.notePublished(outcome.version)
-        if progress.commit.earlierConflicts == nil {
+        if !progress.commit.hasMovedSession {
             try finishCommit(pending, session, outcome, in: .main, &volumes, &node, &progress)
-            progress.commit.noteTakenOver(conflicts: volume.overtaken)
+            progress.commit.noteSessionMoved()
         }
         try CommitDurability.waitForRegions(options.wait, session, placed, index, &node, &mover, &progress)
         try CommitDurability.awaitFills(options.wait, before: outcome.version, session, &node, &progress)
-        let conflicts = (progress.commit.earlierConflicts ?? []) + outcome.conflicts
         let complete = CommitDurability.completeRegions(outcome.version, session, placed, index, progress, node, mover)
         return .receipt(
             CommitReceipt(
-                version: outcome.version, digest: outcome.digest, conflicts: conflicts.map(ConflictSummary.init), completeRegions: complete,
+                version: outcome.version, digest: outcome.digest, conflicts: outcome.conflicts.map(ConflictSummary.init),
+                completeRegions: complete,
                 changes: max(1, outcome.filesChanged)))
     }
 
@@ -132,18 +120,17 @@ enum VolumeCommitter {
         _ options: CommitOptions, _ volume: VolumeSession, _ session: SessionContext, _ node: inout NodeServices,
         _ progress: inout RequestProgress
     ) throws(Interrupt) -> Publication? {
-        var message = options.message
-        if message == CommitOptions.checkpointMessage || message == CommitInfo.checkpointMessage {
-            message = node.supports(.importCheckpoints) ? CommitInfo.checkpointMessage : CommitOptions.checkpointMessage
-        }
+        let message = options.message == CommitOptions.checkpointMessage ? CommitInfo.checkpointMessage : options.message
         let info = try commitInfo(options, message: message, session, node)
         let (latest, time, leavesOutOpenFiles) = (
             node.liveTree(of: session.group), node.commandContext(session).time, progress.commit.leavesOutOpenFiles
         )
         let isLarge = node.isLargeChange(from: volume.base, to: volume.staged.tree)
+        let restoresContent = node.settings.mutant == .attributesMergedWithContent
         return try node.compute(.changeSet, isLarge: isLarge, &progress) { () -> Publication? in
             let tree = leavesOutOpenFiles ? volume.settledTree(at: time) : volume.staged.tree
-            let changes = volume.changeSet(to: tree, latest: latest)
+            var changes = volume.changeSet(to: tree, latest: latest)
+            if restoresContent { changes.includeUnchangedContent(of: tree) }
             return changes.isEmpty ? nil : publication(changes, tree, info)
         }
     }
@@ -228,18 +215,6 @@ enum VolumeCommitter {
             completeRegions: CommitDurability.regionsComplete(files.version, session.group, node), changes: 0)
     }
 
-    /// Conflicts that arose when staged changes were carried over to a newer version count for `if_unchanged` too.
-    private static func refuseOvertaken(
-        _ options: CommitOptions, _ volume: VolumeSession, _ session: SessionContext, _ operation: FileOperation
-    ) throws(Interrupt) {
-        guard options.ifUnchanged, !volume.overtaken.isEmpty else { return }
-        throw .failure(
-            FileFailure(
-                .conflict, operation: operation.name, object: session.filesystem.description,
-                cause: "\(volume.overtaken.count) \(volume.overtaken.count == 1 ? "path was" : "paths were") changed by others meanwhile",
-                hint: "reload and make the changes again, or commit without --if-unchanged"))
-    }
-
     /// Uploads the parts of the change set, if any. Returns the commit, which is ready to be proposed or has been.
     private static func publish(
         _ session: SessionContext, _ operation: FileOperation, _ placed: [UInt64], _ volumes: inout VolumeSessions,
@@ -271,7 +246,7 @@ enum VolumeCommitter {
         }
         if !progress.hasBegun(Step(.propose)) { try CommitDurability.requireAllRegions(session, node) }
         var info = CommitInfo(author: node.settings.region.name, message: "rollback to \(version)")
-        if node.supports(.undoHistory) { info.flags.insert(.keepsUndo) }
+        info.flags.insert(.keepsUndo)
         let applied = try NamespaceProposer.propose(.rollback(to: version, info), session, operation, Step(.propose), &node, &progress)
         guard case .committed(let outcome) = applied.result else { throw .unexpected(operation) }
         try node.waitApplied(session.group, applied.index, Step(.applied), &progress)

@@ -14,7 +14,7 @@ struct EarlierViews {
 
     /// False until the client asks for views.
     private var isWanted = false
-    /// Whether the client lets a file that has only grown continue from one view to the next. An older mount would give that file a second
+    /// Whether the client lets a file that has only grown continue from one view to the next. A mount with passthrough would give that file a second
     /// kernel inode, and the readers of the first would then see a part of the writes to the second.
     private(set) var followsAppends = false
     private var views = OrderedTable<UInt64, View>()

@@ -34,7 +34,6 @@ extension VolumeSessions {
             guard let inode = volume?.retired[shown]?.inode ?? numbers?.now(shown) else { throw .failure(.moved(operation)) }
             return .position(inode.committed.rawValue)
         case .keepingOrphan, .dropOrphan:
-            guard node.supports(.mountSteps) else { throw .refusal(.notSupported, operation, "orphans need feature level 11") }
             return try stageOrphanStep(step, session, &node, &progress)
         case .reopenWriter: throw .refusal(.notSupported, operation, "a volume has no write mode")
         case .reclaimLock, .openLockOwner: throw .refusal(.notSupported, operation, "volumes do not support locks across hosts")

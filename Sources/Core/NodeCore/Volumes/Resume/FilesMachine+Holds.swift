@@ -6,7 +6,7 @@ package import Primitives
 package enum HoldAction: Hashable, Sendable {
     case renew
     case release
-    /// Renews it, drops its chunks of the generations below `floor`, and adds these. Requires `FeatureLevel.heldContent`.
+    /// Renews it, drops its chunks of the generations below `floor`, and adds these.
     case content(generation: UInt64, [ChunkReference], floor: UInt64)
     /// Decides the commits with these numbers. The result is that of the one that was applied; otherwise none ever will be.
     case settle(ClosedRange<UInt64>)

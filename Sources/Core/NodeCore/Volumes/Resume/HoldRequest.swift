@@ -21,7 +21,7 @@ package struct HoldRequest: Hashable, Sendable {
     var versions: [VersionID]
     /// The client's checkpoint includes the commits up to this number.
     var acknowledged: UInt64
-    /// Nil for a read-only session, and below `FeatureLevel.writerHolds`.
+    /// Nil for a read-only session, and in entries from below feature level 17.
     var writer: Writer?
 }
 

@@ -31,7 +31,7 @@ extension SessionResumer {
         _ volumes: inout VolumeSessions,
         _ node: inout NodeServices, _ progress: inout RequestProgress
     ) throws(Interrupt) {
-        guard node.supports(.heldContent), let resume = volumes.clients[session.id]?.resume,
+        guard let resume = volumes.clients[session.id]?.resume,
             let request = holdRequest(session.id, volumes, node)
         else { return }
         if progress.commit.contentToHold == nil {

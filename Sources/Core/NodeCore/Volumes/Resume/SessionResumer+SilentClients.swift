@@ -31,7 +31,6 @@ struct ClientSilence {
 extension SessionResumer {
     /// Runs every second.
     static func watchSilentClients(_ volumes: inout VolumeSessions, _ node: inout NodeServices) {
-        guard node.supports(.writerHolds) else { return }
         for id in volumes.clients.keys(where: { $0.resume != nil && !$0.options.readOnly }) {
             guard let (lastUse, isDeleted) = node.sessions.with(id, { ($0.lastUse, $0.isDeleted) }) else { continue }
             let isDue = volumes.clients.update(id) { session -> Bool in
@@ -93,7 +92,7 @@ extension SessionResumer {
     static func holdWriter(of session: VolumeClient, commit: (info: CommitInfo, number: UInt64)?, _ node: NodeServices) -> HoldRequest
         .Writer?
     {
-        guard node.supports(.writerHolds), !session.options.readOnly, let resume = session.resume, session.volume.pinned == nil else {
+        guard !session.options.readOnly, let resume = session.resume, session.volume.pinned == nil else {
             return nil
         }
         let volume = session.volume

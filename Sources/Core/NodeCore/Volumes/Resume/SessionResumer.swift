@@ -15,9 +15,6 @@ enum SessionResumer {
         guard let session = volumes.clients[id], case let volume = session.volume, session.options.keepsSnapshot, volume.numbers != nil,
             volume.journal == nil
         else { throw .refusal(.invalid, operation, "only a volume session with keep_snapshot and keep_numbers can be resumable") }
-        guard node.supports(.sessionHolds) else {
-            throw .failure(node.unsupported(.sessionHolds, operation: operation.name, object: session.filesystem.description))
-        }
         guard volume.pending == nil, !volume.isChangingVersion else { throw .refusal(.busy, operation, "a commit is in progress") }
         func derive(_ purpose: UInt8) -> Digest {
             SHA256.authenticate([purpose] + node.settings.id.xdrBytes + id.xdrBytes + node.wallTime.xdrBytes, key: node.settings.secret)

@@ -1,7 +1,7 @@
 import FileAPI
 import Primitives
 
-/// What the hold of a writable session has in addition, from `FeatureLevel.writerHolds` on.
+/// What the hold of a writable session has in addition.
 struct WriterTerms: Sendable {
     /// A week of one-hour leases.
     static let journalLeases: UInt32 = 7 * 24

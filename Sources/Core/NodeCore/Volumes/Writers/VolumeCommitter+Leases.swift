@@ -45,9 +45,6 @@ extension VolumeCommitter {
         guard session.options.claim != 0, !session.options.readOnly, session.options.version == nil, generation > 0,
             let version = volumes.clients.with(session.id, { $0.volume.version })
         else { throw .refusal(.invalid, operation, "a lease needs a writable session with a claim, and a generation above 0") }
-        guard node.supports(.writerLeases) else {
-            throw .failure(node.unsupported(.writerLeases, operation: "sync", object: "under a writer's lease"))
-        }
         if !volumes.leases.contains(session.id) {
             let holder = WriterLease.Holder(generation: generation, node: node.settings.id, session: session.id.rawValue)
             volumes.leases[session.id] = HeldLease(group: session.group, claim: session.options.claim, holder: holder)

@@ -36,7 +36,6 @@ struct VolumeChecker {
         /// Of the version that a rebuild adds: the last one that has survived.
         var rebuiltFrom: UInt64?
         /// Whether its commit was merged by the rule of feature level 20.
-        var isMergedByPath = false
         /// Set if it is the restore of one file.
         var restored: Restore?
     }
@@ -168,10 +167,7 @@ struct VolumeChecker {
         }
         let base = commit.seen ?? model.files(at: commit.base)
         let (session, head) = (model.staged(commit.changes, on: base), model.now)
-        var merge: any PromisedMerge =
-            version.isMergedByPath
-            ? PromisedPathMerge(base: base, session: session, head: head) { model.newIdentity() }
-            : PromisedInodeMerge(base: base, session: session, head: head)
+        var merge = PromisedMerge(base: base, session: session, head: head) { model.newIdentity() }
         if history.dropped.contains(commit.base) {
             for name in merge.leaveOutRestored(absentFrom: version.files) {
                 guard case .published(_, let conflicts, _) = commit.outcome, conflicts.isEmpty else { continue }
@@ -206,16 +202,13 @@ struct VolumeChecker {
     }
 
     /// What others had done since its base and it undid is told, and nothing else; who was not to overwrite undid nothing.
-    private mutating func checkConflicts(_ commit: CommitRecord, _ merge: any PromisedMerge, _ base: VolumeFiles) {
+    private mutating func checkConflicts(_ commit: CommitRecord, _ merge: PromisedMerge, _ base: VolumeFiles) {
         let (losses, head) = (merge.losses, model.now)
         func tell(_ loss: MergeLoss) -> String {
             let name = loss.names[0]
             return switch loss.kind {
             case .content: "overwrote f\(name), which had become \(WrittenValue.words(head[name]?.value)) after v\(commit.base)"
-            case .removal: "brought f\(name) back, which was removed after v\(commit.base)"
-            case .name: "moved what had become f\(name) after v\(commit.base)"
             case .missing: "changed f\(name), which was removed or renamed after v\(commit.base)"
-            case .own: "did not remove what had become f\(name) after v\(commit.base)"
             }
         }
         if commit.ifUnchanged, let loss = losses.first { fault("c\(commit.number) was to change nothing of others, and \(tell(loss))") }

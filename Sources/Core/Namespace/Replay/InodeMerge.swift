@@ -19,7 +19,7 @@ import Primitives
 ///
 /// Links, sizes of directories and statistics are right throughout, because entries change only by
 /// the functions of `NamespaceTree+Entries.swift`. It works on a copy: the caller drops it to refuse.
-struct VolumeMerge {
+struct InodeMerge {
     /// An inode that lost a name to the session.
     struct Floating {
         let id: InodeID
@@ -38,7 +38,7 @@ struct VolumeMerge {
     let before: NamespaceTree
     /// The version that the session began with, if it is still kept.
     let base: NamespaceTree?
-    var keepsLinks: Bool
+    var keepsLinks: Bool { changes.form.keepsLinks }
 
     /// By raw id; for looking up only. Provisional inodes, and directories that came back under
     /// another number, to the real ones.
@@ -72,7 +72,6 @@ struct VolumeMerge {
         self.state = state
         self.changes = changes
         self.stamp = stamp
-        keepsLinks = changes.form.keepsLinks
         latest = state.version
         before = state.tree
         base = state.history[changes.base]?.tree

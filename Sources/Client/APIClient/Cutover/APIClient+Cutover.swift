@@ -6,18 +6,18 @@ package import Primitives
 extension APIClient {
     package func writeState(of id: FilesystemID) async throws(FileFailure) -> WriteState {
         let call = Call(.GET, "/v1/filesystems/\(id)/write-mode", object: id.description)
-        return try WriteState(json: try await json(call, feature: "cutovers"))
+        return try WriteState(json: try await json(call))
     }
 
     /// Fails with `conflict` unless `wanted` is the current state, or the one after it.
     package func setWriteState(of id: FilesystemID, to wanted: WriteState) async throws(FileFailure) {
         let call = Call(.PUT, "/v1/filesystems/\(id)/write-mode", object: id.description, isRepeatable: true).with { wanted.write(to: &$0) }
-        _ = try await json(call, feature: "cutovers")
+        _ = try await json(call)
     }
 
     package func writers(of id: FilesystemID, local: Bool = false) async throws(FileFailure) -> WriterList {
         let call = Call(.GET, "/v1/filesystems/\(id)/writers\(local ? "?local=true" : "")", object: id.description)
-        return try WriterList(json: try await json(call, feature: "cutovers"))
+        return try WriterList(json: try await json(call))
     }
 
     /// Gives `id` the name of `holder`, and `holder` the name `holderName`, in one step.
@@ -31,6 +31,6 @@ extension APIClient {
                 $0.field("holder_name", holderName)
             }
         }
-        return try FilesystemReport(json: try await json(call, feature: "cutovers"))
+        return try FilesystemReport(json: try await json(call))
     }
 }

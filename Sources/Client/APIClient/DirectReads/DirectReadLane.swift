@@ -5,7 +5,7 @@ internal import Synchronization
 
 /// Carries out direct reads on one event loop, with one connection to each holder. It splits each read among the holders, repeats the
 /// pieces of a failed request on others, and hedges slow requests.
-final class HolderLane: TaskExecutor, @unchecked Sendable {
+final class DirectReadLane: TaskExecutor, @unchecked Sendable {
     private static let tick = TimeAmount.milliseconds(20)
     /// A holder that sends nothing for this long, or for two hedge delays, is down.
     private static let silenceLimit = TimeAmount.seconds(1)
@@ -13,14 +13,14 @@ final class HolderLane: TaskExecutor, @unchecked Sendable {
     private static let requestLimit = TimeAmount.seconds(30)
 
     let loop: any EventLoop
-    let shared: HolderReads.Shared
+    let shared: DirectReadClient.Shared
     private let load = Atomic(0)
     // The rest is used only on `loop`.
-    private var connections: [ChunkHolder: HolderConnection] = [:]
+    private var connections: [ChunkHolder: DirectReadLink] = [:]
     private var isWatching = false
     private var isShutDown = false
 
-    init(on loop: any EventLoop, _ shared: HolderReads.Shared) { (self.loop, self.shared) = (loop, shared) }
+    init(on loop: any EventLoop, _ shared: DirectReadClient.Shared) { (self.loop, self.shared) = (loop, shared) }
 
     var bytesInFlight: Int { load.load(ordering: .relaxed) }
 
@@ -29,10 +29,10 @@ final class HolderLane: TaskExecutor, @unchecked Sendable {
         loop.execute { job.runSynchronously(on: self.asUnownedTaskExecutor()) }
     }
 
-    func read(_ range: Range<UInt64>, of file: LocatedFile) async -> HolderRead.Outcome {
+    func read(_ range: Range<UInt64>, of file: LocatedFile) async -> PendingDirectRead.Outcome {
         load.add(range.count, ordering: .relaxed)
         defer { load.subtract(range.count, ordering: .relaxed) }
-        let read = HolderRead(range, of: file)
+        let read = PendingDirectRead(range, of: file)
         return await withTaskCancellationHandler {
             await withCheckedContinuation { continuation in loop.execute { self.begin(read, continuation) } }
         } onCancel: {
@@ -47,13 +47,13 @@ final class HolderLane: TaskExecutor, @unchecked Sendable {
         }
     }
 
-    private func begin(_ read: HolderRead, _ continuation: CheckedContinuation<HolderRead.Outcome, Never>) {
+    private func begin(_ read: PendingDirectRead, _ continuation: CheckedContinuation<PendingDirectRead.Outcome, Never>) {
         guard !read.isOver else { return continuation.resume(returning: .failure(.unreachable)) }
         read.continuation = continuation
         if read.isComplete || !request(Array(read.pieces.indices), of: read, isHedge: false) { end(read) }
     }
 
-    private func end(_ read: HolderRead) {
+    private func end(_ read: PendingDirectRead) {
         guard !read.isOver else { return }
         if read.isComplete || read.wasRefused { shared.table.withLock { $0.didRead(wasRefused: !read.isComplete, now: .now()) } }
         read.end()
@@ -62,7 +62,7 @@ final class HolderLane: TaskExecutor, @unchecked Sendable {
     // MARK: Requests
 
     /// Asks a further holder for each piece. Returns false, and asks none, if some piece has no holder left.
-    private func request(_ pieces: [Int], of read: HolderRead, isHedge: Bool) -> Bool {
+    private func request(_ pieces: [Int], of read: PendingDirectRead, isHedge: Bool) -> Bool {
         guard !isShutDown else { return false }
         let (holders, now) = (read.file.holders, NIODeadline.now())
         var (choices, probes): ([UInt32], [ChunkHolder]) = ([], [])
@@ -90,22 +90,22 @@ final class HolderLane: TaskExecutor, @unchecked Sendable {
             read.pieces[index].requests += 1
         }
         for (place, holder) in choices.enumerated() where !choices[..<place].contains(holder) {
-            let request = HolderRequest(read, pieces: zip(pieces, choices).filter { $1 == holder }.map(\.0))
+            let request = DirectReadRequest(read, pieces: zip(pieces, choices).filter { $1 == holder }.map(\.0))
             connection(to: holders[Int(holder)], read.file.permit).send(request)
         }
         watch()
         return true
     }
 
-    private func connection(to holder: ChunkHolder, _ permit: ReadPermit) -> HolderConnection {
+    private func connection(to holder: ChunkHolder, _ permit: ReadPermit) -> DirectReadLink {
         if let open = connections[holder], open.token == permit.token { return open }
-        let new = HolderConnection(to: holder, with: permit, in: self)
+        let new = DirectReadLink(to: holder, with: permit, in: self)
         connections.updateValue(new, forKey: holder)?.close()
         return new
     }
 
     /// `status` is nil if the holder has not answered.
-    func didEnd(_ request: HolderRequest, at holder: ChunkHolder, _ status: DirectRead.Status?) {
+    func didEnd(_ request: DirectReadRequest, at holder: ChunkHolder, _ status: DirectRead.Status?) {
         let read = request.read
         shared.table.withLock { table in
             table.release(request.length, of: holder, took: status == .ok && !request.isHedged ? .now() - request.sent : nil)
@@ -121,7 +121,7 @@ final class HolderLane: TaskExecutor, @unchecked Sendable {
         if read.isComplete || !orphans.isEmpty && !self.request(orphans, of: read, isHedge: false) { end(read) }
     }
 
-    func didClose(_ connection: HolderConnection) {
+    func didClose(_ connection: DirectReadLink) {
         if connections[connection.holder] === connection { connections[connection.holder] = nil }
     }
 
@@ -137,7 +137,7 @@ final class HolderLane: TaskExecutor, @unchecked Sendable {
         }
     }
 
-    private func check(_ connection: HolderConnection) {
+    private func check(_ connection: DirectReadLink) {
         guard let oldest = connection.requests.first else { return }
         let now = NIODeadline.now()
         let (delay, reachesAny) = shared.table.withLock { ($0.hedgeDelay, $0.hasHolderUp) }

@@ -8,7 +8,7 @@ internal import Synchronization
 
 /// A connection to a holder. It copies the bytes of each reply from the socket's buffer to their place in the read's result.
 /// It is used only on its lane's event loop.
-final class HolderConnection: ChannelInboundHandler, @unchecked Sendable {
+final class DirectReadLink: ChannelInboundHandler, @unchecked Sendable {
     typealias InboundIn = ByteBuffer
 
     private static let (connectLimit, idleLimit) = (TimeAmount.seconds(5), TimeAmount.seconds(60))
@@ -17,12 +17,12 @@ final class HolderConnection: ChannelInboundHandler, @unchecked Sendable {
     let holder: ChunkHolder
     let token: UInt64
     /// Unanswered, in order. They are sent once the connection is open.
-    private(set) var requests = CircularBuffer<HolderRequest>()
+    private(set) var requests = CircularBuffer<DirectReadRequest>()
     /// Whether the holder has accepted the permit.
     private(set) var isOpen = false
     private(set) var lastHeard = NIODeadline.now()
     /// Nil once the connection has closed.
-    private var lane: HolderLane?
+    private var lane: DirectReadLane?
     private var channel: (any Channel)?
     private var timer: RepeatedTask?
     /// What has arrived of the HTTP response, or of a reply's status.
@@ -30,7 +30,7 @@ final class HolderConnection: ChannelInboundHandler, @unchecked Sendable {
     /// Where the next byte of the oldest request belongs; nil until its status has arrived.
     private var place: (piece: Int, offset: Int)?
 
-    init(to holder: ChunkHolder, with permit: ReadPermit, in lane: HolderLane) {
+    init(to holder: ChunkHolder, with permit: ReadPermit, in lane: DirectReadLane) {
         (self.holder, token, self.lane) = (holder, permit.token, lane)
         let (loop, origin) = (lane.loop, lane.shared.origin)
         timer = loop.scheduleRepeatedTask(initialDelay: Self.connectLimit, delay: Self.connectLimit) { _ in
@@ -74,7 +74,7 @@ final class HolderConnection: ChannelInboundHandler, @unchecked Sendable {
         return (channel, place)
     }
 
-    func send(_ request: HolderRequest) {
+    func send(_ request: DirectReadRequest) {
         requests.append(request)
         if isOpen { channel?.writeAndFlush(request.encoded, promise: nil) }
     }

@@ -1,6 +1,6 @@
 import Primitives
 
-extension VolumeMerge {
+extension InodeMerge {
     /// Step 1.
     mutating func detachRemoved() {
         for entry in changes.entries {

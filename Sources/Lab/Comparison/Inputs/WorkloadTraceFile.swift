@@ -2,6 +2,7 @@ internal import FileAPI
 package import FileTrace
 internal import Foundation
 internal import Primitives
+internal import SettingsFiles
 package import Workloads
 
 /// A trace as a file of JSON lines: a header, then one object for each event (`docs/reference/workloads.md`).

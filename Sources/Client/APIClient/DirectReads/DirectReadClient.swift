@@ -7,7 +7,7 @@ internal import Primitives
 internal import Synchronization
 
 /// Reads the content of one volume from its holders, in parallel (docs/internals/data-path.md#direct-reads).
-package final class HolderReads: ContentHolders {
+package final class DirectReadClient: ContentHolders {
     /// A holder serves the requests of one connection in order, so this is also the depth of this client's queue on its disk.
     private static let laneCount = 4
     /// A node without layouts may be upgraded, or the session may move to another.
@@ -27,7 +27,7 @@ package final class HolderReads: ContentHolders {
     }
 
     private let shared: Shared
-    private let lanes: [HolderLane]
+    private let lanes: [DirectReadLane]
     private let turn = Atomic<UInt>(0)
 
     init(like origin: APIClient, zone: String?) {
@@ -38,7 +38,7 @@ package final class HolderReads: ContentHolders {
         }
         let shared = Shared(table, origin: origin)
         self.shared = shared
-        lanes = (0..<Self.laneCount).map { _ in HolderLane(on: MultiThreadedEventLoopGroup.singleton.next(), shared) }
+        lanes = (0..<Self.laneCount).map { _ in DirectReadLane(on: MultiThreadedEventLoopGroup.singleton.next(), shared) }
     }
 
     deinit { shutdown() }
@@ -61,7 +61,7 @@ package final class HolderReads: ContentHolders {
             return token?.number == file.permit.token
         }
         guard isCurrent else { throw .refused }
-        func cost(_ lane: HolderLane) -> (Int, Int) { (lane.loop.inEventLoop ? 0 : 1, lane.bytesInFlight) }
+        func cost(_ lane: DirectReadLane) -> (Int, Int) { (lane.loop.inEventLoop ? 0 : 1, lane.bytesInFlight) }
         return try await lanes.min { cost($0) < cost($1) }!.read(range, of: file).get()
     }
 }
@@ -71,7 +71,7 @@ extension APIClient {
     static var mayBypassEndpoint: Bool { ProcessInfo.processInfo.environment["ATOLL_DIRECT_READS"] != "0" }
 
     /// A reader for one volume, with this client's CAs and choice of HTTP or HTTPS. Nil unless `mayBypassEndpoint`.
-    package func holderReads() -> HolderReads? {
-        Self.mayBypassEndpoint ? HolderReads(like: self, zone: ProcessInfo.processInfo.environment["ATOLL_ZONE"]) : nil
+    package func directReadClient() -> DirectReadClient? {
+        Self.mayBypassEndpoint ? DirectReadClient(like: self, zone: ProcessInfo.processInfo.environment["ATOLL_ZONE"]) : nil
     }
 }

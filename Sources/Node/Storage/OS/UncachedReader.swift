@@ -8,9 +8,9 @@ import Synchronization
 ///
 /// The copy out of the aligned buffer is unavoidable: O_DIRECT needs sector-aligned offsets and addresses, and packs align chunks
 /// to 8 bytes.
-final class DirectReader: Sendable {
+final class UncachedReader: Sendable {
     /// A node has one data disk.
-    static let shared = DirectReader()
+    static let shared = UncachedReader()
     /// A buffer is allocated only when all others are in use, and kept for each of up to 32 read threads.
     private static let (bufferBytes, idleBuffersMax) = (2 << 20, 32)
 
@@ -61,7 +61,7 @@ final class DirectReader: Sendable {
     }
 
     private final class Buffer: @unchecked Sendable {
-        let memory = DirectBlocks.allocate(DirectReader.bufferBytes)
+        let memory = UncachedBlocks.allocate(UncachedReader.bufferBytes)
         deinit { memory.deallocate() }
     }
 
@@ -73,9 +73,9 @@ final class DirectReader: Sendable {
     /// Fills `parts`, in order, from a descriptor with O_DIRECT. Returns false if the caller should use an ordinary read, also after
     /// any error.
     func read(_ descriptor: Int32, at offset: UInt64, scattering parts: [UnsafeMutableRawBufferPointer], pages: PageCacheProbe) -> Bool {
-        let (lead, began) = (Int(offset % UInt64(DirectBlocks.size)), ContinuousClock.now)
+        let (lead, began) = (Int(offset % UInt64(UncachedBlocks.size)), ContinuousClock.now)
         let length: Int = parts.reduce(0) { $0 + $1.count }
-        let count = (lead + length + DirectBlocks.size - 1) / DirectBlocks.size * DirectBlocks.size
+        let count = (lead + length + UncachedBlocks.size - 1) / UncachedBlocks.size * UncachedBlocks.size
         guard count <= Self.bufferBytes, gauge.withLock({ $0.isFast(at: began) }), !pages.isCached(at: Int(offset) + length / 2),
             !history.withLock({ $0.count(descriptor, at: offset) })
         else { return false }

@@ -5,7 +5,7 @@ import Glibc
 /// One thread at a time.
 ///
 /// Preallocating zeros ahead of the tail is not worthwhile: it gains little and writes every byte twice.
-final class DirectBlocks {
+final class UncachedBlocks {
     static let size = 4_096
 
     private var memory = UnsafeMutableRawBufferPointer(start: nil, count: 0)

@@ -4,7 +4,7 @@ internal import NIOCore
 internal import Primitives
 
 /// One direct read, while its pieces arrive. It is used only on its lane's event loop.
-final class HolderRead: @unchecked Sendable {
+final class PendingDirectRead: @unchecked Sendable {
     typealias Outcome = Result<ByteBuffer, DirectReadFailure>
 
     /// The part of one extent that is read.
@@ -56,14 +56,14 @@ final class HolderRead: @unchecked Sendable {
 }
 
 /// The pieces of a read that one holder was asked for.
-final class HolderRequest {
-    let read: HolderRead
+final class DirectReadRequest {
+    let read: PendingDirectRead
     let pieces: [Int]
     let sent = NIODeadline.now()
     /// Other holders have been asked for its pieces.
     var isHedged = false
 
-    init(_ read: HolderRead, pieces: [Int]) { (self.read, self.pieces) = (read, pieces) }
+    init(_ read: PendingDirectRead, pieces: [Int]) { (self.read, self.pieces) = (read, pieces) }
 
     var length: Int { pieces.reduce(0) { $0 + Int(read.pieces[$1].span.length) } }
 

@@ -4,7 +4,7 @@ import NIOPosix
 import Synchronization
 
 /// Answers operations of sessions, each with success, and knows nothing else.
-final class OlderNode: Sendable {
+final class PlainHTTPServer: Sendable {
     let channel: any Channel
     let asked: Mutex<[String]>
     var port: Int { channel.localAddress?.port ?? 0 }
@@ -15,7 +15,7 @@ final class OlderNode: Sendable {
         handler.owner.withLock { $0 = self }
     }
 
-    static func start() async throws -> OlderNode {
+    static func start() async throws -> PlainHTTPServer {
         let handler = Handler()
         let channel = try await ServerBootstrap(group: MultiThreadedEventLoopGroup.singleton)
             .childChannelInitializer { channel in
@@ -25,14 +25,14 @@ final class OlderNode: Sendable {
                 }
             }
             .bind(host: "127.0.0.1", port: 0).get()
-        return OlderNode(channel, handler)
+        return PlainHTTPServer(channel, handler)
     }
 
     /// One for all connections: it has no state of any.
     final class Handler: ChannelInboundHandler, Sendable {
         typealias InboundIn = HTTPServerRequestPart
         typealias OutboundOut = HTTPServerResponsePart
-        let owner = Mutex<OlderNode?>(nil)
+        let owner = Mutex<PlainHTTPServer?>(nil)
 
         func channelRead(context: ChannelHandlerContext, data: NIOAny) {
             guard case .head(let head) = unwrapInboundIn(data) else { return }

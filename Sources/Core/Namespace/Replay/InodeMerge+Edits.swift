@@ -1,6 +1,6 @@
 import Primitives
 
-extension VolumeMerge {
+extension InodeMerge {
     /// Step 4. The deepest first, so that a directory is looked at after what was in it.
     mutating func settleFloating() throws(NamespaceError) {
         // Detaching may have gone on in steps 2 and 3, and each inode counts once.

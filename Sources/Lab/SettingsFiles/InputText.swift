@@ -26,7 +26,7 @@ package enum InputText {
         return bytes
     }
 
-    static func tooLarge(_ name: String, sizeMax: Int) -> SettingsError {
+    package static func tooLarge(_ name: String, sizeMax: Int) -> SettingsError {
         SettingsError(file: name, line: 1, key: "", reason: "the file is too large", hint: "the limit is \(sizeMax) bytes")
     }
 
