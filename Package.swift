@@ -346,14 +346,15 @@ let package = Package(
                 httpTypes, logging,
                 nioCore, nioHTTP1, nioPosix,
             ]),
-        tests("NFSProtocol", ["Primitives", "FileAPI", "Namespace", "FileServer", "Workloads", "Simulation", "SettingsFiles"]),
+        tests("NFSProtocol", ["Primitives", "FileAPI", "Catalog", "Namespace", "FileServer", "Workloads", "Simulation", "SettingsFiles"]),
         tests("NFSServer", ["Primitives", "FileAPI", "FileService", "Catalog", "NodeAPI", "Transport", logging, nioCore, nioPosix]),
         tests("Workloads", ["Primitives", "FileAPI", "FileTrace"]),
         tests("Reports", ["Primitives", "Workloads"]),
         tests(
             "Simulation",
             [
-                "Primitives", "FileAPI", "Catalog", "Consensus", "Membership", "NodeCore", "Workloads", "Reports", "Comparison",
+                "Primitives", "FileAPI", "Catalog", "Consensus", "Namespace", "FileServer", "Membership", "NodeCore", "Workloads",
+                "Reports", "Comparison",
                 "SettingsFiles", "StorageSimulation",
             ]),
         tests(

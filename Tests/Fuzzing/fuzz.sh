@@ -47,7 +47,7 @@ module DequeModule "$fast" Tests/Fuzzing/Deque.swift
 case $target in
 nfs)
     modules="Primitives FileAPI Namespace FileServer NFSProtocol TestSupport"
-    fuzzed="Tests/Fuzzing/EntryNFS.swift $(find Tests/NFSProtocolTests -name '*.swift' ! -name '*Tests.swift' ! -name ClusterServer.swift | sort)"
+    fuzzed="Tests/Fuzzing/EntryNFS.swift $(find Tests/NFSProtocolTests -name '*.swift' ! -name '*Tests.swift' ! -name ClusterServer.swift ! -name NFSCluster.swift | sort)"
     ;;
 parsers)
     vector_code

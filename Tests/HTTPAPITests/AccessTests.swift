@@ -42,11 +42,11 @@ import Testing
             let lost = SessionID(counter: 99, owner: SessionOwner(token: writer.id))
             let ofAdmin = try await fixture.client.openSession(share)
             let nfsClient = SessionID(1 << 63)
-            let ofOlderNode = SessionID(0x12_3456_0001)
+            let ownerless = SessionID(0x12_3456_0001)
             let cases: [(token: String, old: SessionID, status: Int, ends: Bool)] = [
                 (writer.secret, lost, 201, true), (Fixture.token, lost, 201, true), (other.secret, lost, 403, false),
                 (reader.secret, lost, 403, false), (writer.secret, ofAdmin, 403, false), (writer.secret, nfsClient, 403, false),
-                (writer.secret, ofOlderNode, 201, true), (reader.secret, ofOlderNode, 201, false),
+                (writer.secret, ownerless, 403, false), (reader.secret, ownerless, 403, false),
             ]
             for (index, one) in cases.enumerated() {
                 fixture.node.state.withLock { $0.opened = [] }

@@ -153,19 +153,6 @@ import Testing
         #expect(removed.changes.first?.isAtomic == true && removed.changes.first?.before != known)
     }
 
-    /// A leader of an older version tells the directory, and not from what it was changed.
-    @Test func anOlderLeaderTellsLess() throws {
-        let change = CheckedChange(user: ActingUser(user: 7, group: 7), telling: [FilePath(base: .root, components: [])])
-        #expect(change.around([.close(.root)]).count == 4)
-        let attributes = FileAttributes(
-            inode: .root, type: .directory, mode: 0o755, links: 2, owner: 0, group: 0, size: 0, accessed: WallTime(nanoseconds: 0),
-            modified: WallTime(nanoseconds: 0), changed: WallTime(nanoseconds: 0), changeID: 5)
-        let refusal = FileFailure(.noData, operation: "get_xattr", object: "", cause: "")
-        let taken = change.taken(from: [.done, .done, .attributes(attributes), .failed(refusal)], count: 1)
-        #expect(taken.results == [.done] && taken.told == [attributes] && taken.told.first?.changedFrom == nil)
-        #expect(StepValue.results([.done, .failed(refusal)], nil).wasApplied)
-    }
-
     @Test func rightsAreLookedAtOnTheWay() throws {
         try makeDirectory("d/closed", mode: 0o700)
         try put("d/secret", "x", mode: 0o600)

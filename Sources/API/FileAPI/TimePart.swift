@@ -9,7 +9,7 @@ package struct TimePart: Hashable, Sendable {
         case link
         /// Somebody to lead the file system, or to be found who does.
         case leader
-        /// A node of the region to answer that tells no more, because its program is older: the way there and all that it did.
+        /// The reply of a node in the region that reports no breakdown: the round trip and all of its work.
         case answer
         /// The disk of the log at the leader, which is in the region.
         case log

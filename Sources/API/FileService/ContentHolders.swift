@@ -30,7 +30,7 @@ package protocol ContentHolders: Sendable {
     /// A task that prefers this executor sends its reads and receives their bytes without changing threads. It must not block.
     func nextExecutor() -> (any TaskExecutor)?
 
-    /// The session's node gives no layouts, for example because it is older.
+    /// The session's node gives no layouts.
     func didFailToLocate()
 
     /// `range` must be a result of `FileLayout.clamp`, of at most `DirectRead.contentLimit` bytes. Returns exactly those bytes.

@@ -6,10 +6,9 @@ extension Trace {
     /// and links.
     package static let schema = 4
 
-    /// The first line. A trace that needs nothing of version 4 is written as version 3, which earlier releases can replay.
+    /// The first line.
     package var header: String {
-        let needsLatest = mount != nil || events.contains { !$0.flags.isEmpty || $0.verb == .link || $0.verb == .symlink }
-        var out = "{\"atoll_trace\":\(needsLatest ? Self.schema : 3),\"name\":\(Self.quoted(name))"
+        var out = "{\"atoll_trace\":\(Self.schema),\"name\":\(Self.quoted(name))"
         if let home { out += ",\"home\":\(Self.quoted(home))" }
         if let mount {
             out += ",\"filesystem\":\(Self.quoted(mount.filesystem)),\"id\":\(Self.quoted(mount.id))"

@@ -12,7 +12,7 @@ internal import Synchronization
 /// The connections to a node that carry operations of sessions alone, made when they are wanted: one for content, and one for all else, which
 /// would have to wait behind it. Both are on one event loop.
 final class OperationConnections: Sendable {
-    /// A node that has no such connections, for its program is older, is asked again after so long.
+    /// An address that refuses the upgrade, such as a proxy, is asked again after this time.
     private static let pause = Duration.seconds(60)
 
     /// How often a load balancer is asked for a connection to the session's own node. Any other node forwards each operation.

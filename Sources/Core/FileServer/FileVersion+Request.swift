@@ -2,8 +2,7 @@ package import FileAPI
 import Primitives
 
 extension FileVersion {
-    // A compound carries the expected version as a request for an extended attribute with a reserved name. A leader of an older
-    // version can decode that request. It answers that there is no such attribute and executes nothing after it.
+    // A compound carries the expected version as a request for an extended attribute with a reserved name.
 
     private static let prefix = Array("atoll.if_change.".utf8)
 

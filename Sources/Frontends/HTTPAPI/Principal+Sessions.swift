@@ -24,20 +24,14 @@ extension Principal {
         guard session.owner == owner else { throw Self.denied("use", "session \(session.rawValue)", reason: .otherToken) }
     }
 
-    /// Checks that this principal may end the locks of `predecessor`. Nil means that the locks are left to expire.
-    func authorizedPredecessor(_ predecessor: SessionPredecessor, readOnly: Bool) throws(FileFailure) -> SessionPredecessor? {
-        if isAdmin { return predecessor }
-        let session = predecessor.session
-        if session.owner == nil, !session.isNFSClient {
-            // Only a node of an older version has such sessions with locks. Its mounts must fail over during a rolling upgrade.
-            return readOnly ? nil : predecessor
-        }
+    /// Checks that this principal may end the locks of `session`.
+    func requireRightToSucceed(_ session: SessionID) throws(FileFailure) {
+        if isAdmin { return }
         let owner = try sessionOwner()
         guard session.owner == owner else {
             throw FileFailure(
                 .permissionDenied, operation: "succeed", object: "session \(session.rawValue)", cause: "this token did not open it",
                 hint: "use the token that opened it, or omit succeeds_node and succeeds_session", reason: .otherToken)
         }
-        return predecessor
     }
 }

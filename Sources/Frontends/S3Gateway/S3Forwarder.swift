@@ -19,7 +19,7 @@ import Transport
 /// A request for a network file system goes to a voter, unless it is a copy or has over 1 MiB of content. If the voter declines it, or none
 /// answers a probe, this node runs it over its peer links. A relayed change that does not arrive within 30 s is refused with 503.
 final class S3Forwarder: Sendable {
-    /// The bucket of a virtual-hosted request. An older version would misread such a request; it refuses this unsigned header instead.
+    /// The bucket of a virtual-hosted request.
     static let virtualHostHeader = "x-amz-atoll-virtual-host"
     /// The status with which a primary region declines a relayed GET of more than one window.
     static let declined = 421
@@ -124,7 +124,7 @@ final class S3Forwarder: Sendable {
         return nil
     }
 
-    /// False if the node's S3 port is closed or its certificate is refused, and for an older version, which knows no OPTIONS request.
+    /// False if the node's S3 port is closed or its certificate is refused.
     private func acceptsRelays(_ member: NodeStatus.Member) async -> Bool {
         if let known = probes.withLock({ $0[member.id] }), .now < known.until { return known.accepts }
         let response = try? await send(to: member, path: "/", within: .seconds(3)) { $0.method = .OPTIONS }

@@ -1,6 +1,6 @@
 /// Settings of the S3 API.
 package struct S3Settings: Sendable, Hashable, Codable {
-    /// The key of an endpoint in the catalog that marks a node whose S3 port accepts TLS. Older versions never declare it.
+    /// The key of an endpoint in the catalog that marks a node whose S3 port accepts TLS.
     package static let tlsEndpointKey = "s3-tls"
 
     /// Default 7,490. With 0 the node takes a free port at each start, and other nodes cannot forward requests to it.

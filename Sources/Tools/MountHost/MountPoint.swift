@@ -8,12 +8,15 @@ import LocalCluster
 package struct MountPoint: Sendable {
     /// Absolute, without symbolic links on the way.
     package let path: String
+    /// The path as the user wrote it.
+    let given: String
 
     /// The type that the kernel shows of mounts of this program.
     static let type = "fuse.atoll"
 
     /// The components that cannot be resolved, because they are stale or missing, keep their names.
     package init(_ text: String) {
+        given = text
         var components = LocalFiles.absolute(text).components(separatedBy: "/").filter { !["", "."].contains($0) }
         var rest: [String] = []
         var base = ""
@@ -29,7 +32,7 @@ package struct MountPoint: Sendable {
     }
 
     /// For a path that is canonical already. It is not accessed, so a mount that hangs cannot block the caller.
-    package init(canonical path: String) { self.path = path }
+    package init(canonical path: String) { (self.path, given) = (path, path) }
 
     package struct Mounted: Sendable {
         let type: String

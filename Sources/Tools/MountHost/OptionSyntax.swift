@@ -4,7 +4,7 @@ import Foundation
 package enum OptionSyntax: String, Sendable {
     case flags, fstab, python, csi
 
-    /// The Python SDK and the CSI mounter set this for the mounts that they start. Unlike a flag, it is harmless to an older program.
+    /// The Python SDK and the CSI mounter set this for the mounts that they start.
     package static let variable = "ATOLL_OPTION_SYNTAX"
 
     package static var ofCaller: OptionSyntax { ProcessInfo.processInfo.environment[variable].flatMap(OptionSyntax.init) ?? .flags }

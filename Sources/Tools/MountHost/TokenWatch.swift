@@ -4,6 +4,7 @@ import AtollClient
 import Console
 import FileAPI
 import FileService
+import Glibc
 import Primitives
 
 /// Makes a mount use the token that its token file has now.
@@ -15,11 +16,17 @@ struct TokenWatch: Sendable {
     let endpoint: SessionEndpoint
     let nodes: RegionNodes
 
+    /// False for a pipe such as `<(…)`, which can be read only once.
+    static func isReadableFile(_ path: String) -> Bool {
+        var status = stat()
+        return stat(path, &status) == 0 && status.st_mode & S_IFMT == S_IFREG && access(path, R_OK) == 0
+    }
+
     /// Runs until it is cancelled. The old token stays in use for as long as the new one does not work.
     func run() async {
         var reported: String?
         while (try? await Task.sleep(for: .seconds(reported == nil ? 1 : 5))) != nil {
-            guard MountedVolume.isReadableFile(file), let token = try? TokenFile.first(file), !token.isEmpty, token != client.token else {
+            guard Self.isReadableFile(file), let token = try? TokenFile.first(file), !token.isEmpty, token != client.token else {
                 continue
             }
             do {

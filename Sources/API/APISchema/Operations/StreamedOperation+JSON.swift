@@ -54,7 +54,7 @@ extension StreamedAnswer {
             return .document(writer.bytes)
         }
         func plain(_ result: FileResult, _ handle: HandleID? = nil) -> StreamedAnswer {
-            // Only the JSON has room for the directories, and older clients ignore its unknown fields.
+            // Only the JSON has room for the directories.
             outcome.directories.isEmpty ? .plain(result, handle: handle, outcome.cost, outcome.waits) : document()
         }
         switch outcome.value {

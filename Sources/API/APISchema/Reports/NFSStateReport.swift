@@ -159,7 +159,6 @@ package struct NFSDelegationReport: Sendable, Hashable, JSONEncodable {
         node = NodeID(try json.unsigned("node"))
         region = json["region"]?.text.map { RegionID($0) }
         granted = WallTime(nanoseconds: try json.signed("granted_at_ns"))
-        // Nodes of earlier versions give none for writing, and do not say so.
         isForWriting = json["kind"]?.text == "write"
         isRecalled = try json.bool("recalled")
     }

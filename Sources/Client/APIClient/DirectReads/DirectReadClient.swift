@@ -10,7 +10,7 @@ internal import Synchronization
 package final class DirectReadClient: ContentHolders {
     /// A holder serves the requests of one connection in order, so this is also the depth of this client's queue on its disk.
     private static let laneCount = 4
-    /// A node without layouts may be upgraded, or the session may move to another.
+    /// The session may move to a node that gives layouts.
     private static let locatePause = TimeAmount.seconds(60)
 
     /// What the lanes share.

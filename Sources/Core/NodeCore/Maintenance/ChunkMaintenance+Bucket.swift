@@ -5,7 +5,7 @@ import Primitives
 
 // Chunks that a node with a bucket may yet gain, by adopting packs that its index does not know.
 extension ChunkMaintenance {
-    /// In gossip, marks a node that has listed its prefix. Without it, an older node of the region adopts too, which is safe.
+    /// In gossip, marks a node that has listed its prefix. Until then another node of the region adopts too, which is safe.
     private static var bucketLabel: String { "bucket" }
 
     /// The nodes whose packs this one adopts: itself, and the removed nodes of its region if it is the newest there with a bucket.

@@ -12,7 +12,7 @@ struct FileLoad {
 
     init(files: UInt64, limit: UInt64) { (self.files, self.limit) = (min(files, 1 << 40), min(limit, 1 << 40)) }
 
-    /// Nil for a node without a limit, and for an older version.
+    /// Nil for a node without a limit.
     init?(_ facts: MemberFacts) {
         let numbers = facts.labels.first { $0.key == Self.key }?.value.split(separator: "/").compactMap { UInt64($0) } ?? []
         guard numbers.count == 2, numbers[1] > 0 else { return nil }

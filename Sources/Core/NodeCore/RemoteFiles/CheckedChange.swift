@@ -19,7 +19,6 @@ struct CheckedChange {
         }
         let whole = [.enforce(groups: user.groups)] + requests + questions
         guard !isQuestion, let directory = telling.first(where: { $0.name == nil })?.base else { return whole }
-        // Last, for an older leader fails here.
         return whole + [.getXattr(directory, name: ReservedXattr.changeInfo)]
     }
 

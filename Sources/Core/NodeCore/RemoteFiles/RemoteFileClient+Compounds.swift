@@ -16,10 +16,6 @@ extension RemoteFileClient {
         }
         let answer = try compound(place, [expected.request] + requests, session, payload: payload, change: change, &node, &progress)
         var results = answer.results
-        if case .failed(let failure)? = results.first, failure.code == .noData {
-            // The leader runs an older version and has changed nothing. Only the caller's own check applies.
-            return try compound(place.unconditional, requests, session, payload: payload, change: change, &node, &progress)
-        }
         if case .done? = results.first { results.removeFirst() }
         if case .failed(let failure)? = results.last, failure.code == .stale, failure.isAbout(expected.inode) {
             let gone = FileFailure(.conflict, operation: failure.operation, object: failure.object, cause: "it was replaced or removed")

@@ -55,7 +55,7 @@ extension RemoteFileClient {
         progress.remote.consumeData()
         let given = min(length, count)
         let isKept: Bool
-        // An answer without a buffer has no bytes, wherever the file ends. Older leaders report the end for any read of no bytes.
+        // An answer without a buffer has no bytes, wherever the file ends.
         if let ticket = progress.remote.cacheTicket, session.options.attributeCache > .zero, (data?.length ?? 0) == count,
             length > 0 || count > 0
         {

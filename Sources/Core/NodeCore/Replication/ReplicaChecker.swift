@@ -4,7 +4,7 @@ import Membership
 import Primitives
 
 /// Schedules a `ReplicaCheck` for each group that this node leads: periodically, after an election, when a peer has returned, and on
-/// request. The first round follows as soon as the cluster's feature level allows it, which checks a cluster after its upgrade.
+/// request.
 struct ReplicaChecker {
     private static let interval = Duration.seconds(300)
     /// A flapping peer causes rounds at most this often.

@@ -54,8 +54,6 @@ struct Step: Hashable, Comparable {
 
     private(set) var place: Place
     private let scope: Scope
-    /// Set when a conditional change is sent again without its condition.
-    private var isUnconditional = false
     private let index: UInt32
     private let attempt: UInt32
     /// How often the step was refused because of a delegation.
@@ -81,12 +79,6 @@ struct Step: Hashable, Comparable {
         return step
     }
 
-    var unconditional: Step {
-        var step = self
-        step.isUnconditional = true
-        return step
-    }
-
     /// The pause that precedes this step.
     var pause: Step {
         var step = self
@@ -94,7 +86,7 @@ struct Step: Hashable, Comparable {
         return step
     }
 
-    private var kind: UInt32 { UInt32(place.rawValue) << 9 | UInt32(scope.rawValue) << 1 | (isUnconditional ? 1 : 0) }
+    private var kind: UInt32 { UInt32(place.rawValue) << 9 | UInt32(scope.rawValue) << 1 }
 
     /// Hashes a single word: every run of a request looks up each of its steps.
     func hash(into hasher: inout Hasher) {

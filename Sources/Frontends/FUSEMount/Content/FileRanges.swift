@@ -53,13 +53,7 @@ struct FileRanges: Sendable {
         try await writer.flush(number)
         if what == 0 {
             inodes.with { $0.dropUnusedOrphans() }
-            do throws(FileFailure) {
-                try await calls.perform(on: number) { .allocate(path: $0, offset: offset, length: length, extend: extends) }
-            } catch {
-                // A node of an older version does not know it. glibc's posix_fallocate then writes instead.
-                guard error.code == .invalid else { throw error }
-                throw .refused(.notSupported, "allocate", error.cause)
-            }
+            try await calls.perform(on: number) { .allocate(path: $0, offset: offset, length: length, extend: extends) }
         } else {
             try await calls.perform(on: number) { .zeroRange(path: $0, offset: offset, length: length, extend: extends) }
         }

@@ -70,8 +70,6 @@ struct NodeTable {
     var lostNames = LostNames()
     /// By directory. Only on a network file system.
     var cachedNames: [UInt64: CachedNames] = [:]
-    /// Whether any reply has had a `DirectoryChange`.
-    var isToldOfChanges = false
     var effects: [Effect] = []
     private var eviction = (isRunning: false, threshold: 0)
 

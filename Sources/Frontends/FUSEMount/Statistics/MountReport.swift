@@ -40,10 +40,10 @@ package struct MountStatistics: Codable, Sendable {
     package var chunks: ChunkStatistics?
     /// Nil unless the mount was made with `--passthrough`.
     package var passthrough: PassthroughStatistics?
-    /// Lock files that were removed or renamed, which releases them. Nil from a mount of an older version.
-    package var lockFiles: UInt64?
-    /// Opens with `O_APPEND`. Nil from a mount of an older version.
-    package var appends: UInt64?
+    /// Lock files that were removed or renamed, which releases them.
+    package var lockFiles: UInt64
+    /// Opens with `O_APPEND`.
+    package var appends: UInt64
 
     package var all: RequestTotals { requests.values.reduce(into: RequestTotals()) { $0 += $1 } }
     package func of(_ name: RequestName) -> RequestTotals { requests[name.rawValue] ?? RequestTotals() }

@@ -14,8 +14,8 @@ package struct RequestTotals: Codable, Sendable {
     /// Sequential waits for another region, and the bytes that crossed regions.
     package var roundTrips: UInt64 = 0
     package var wideAreaBytes: UInt64 = 0
-    /// The duration of the requests that waited for another region. Nil from a mount of an older version.
-    package var wideAreaMicroseconds: UInt64? = 0
+    /// The duration of the requests that waited for another region.
+    package var wideAreaMicroseconds: UInt64 = 0
     /// Requests that needed chunks which the node did not have, and the chunks.
     package var fetching: UInt64 = 0
     package var chunksFromRegion: UInt64 = 0
@@ -37,7 +37,7 @@ package struct RequestTotals: Codable, Sendable {
         operations &+= UInt64(trace.operations)
         roundTrips &+= UInt64(cost.wideAreaRoundTrips)
         wideAreaBytes &+= cost.wideAreaBytes
-        if cost.wideAreaRoundTrips > 0 || cost.chunksFromAfar > 0 { wideAreaMicroseconds = (wideAreaMicroseconds ?? 0) &+ spent }
+        if cost.wideAreaRoundTrips > 0 || cost.chunksFromAfar > 0 { wideAreaMicroseconds &+= spent }
         if cost.chunksFromRegion + cost.chunksFromAfar > 0 { fetching &+= 1 }
         chunksFromRegion &+= UInt64(cost.chunksFromRegion)
         chunksFromAfar &+= UInt64(cost.chunksFromAfar)
@@ -68,7 +68,7 @@ package struct RequestTotals: Codable, Sendable {
         sum.operations &+= other.operations
         sum.roundTrips &+= other.roundTrips
         sum.wideAreaBytes &+= other.wideAreaBytes
-        sum.wideAreaMicroseconds = (sum.wideAreaMicroseconds ?? 0) &+ (other.wideAreaMicroseconds ?? 0)
+        sum.wideAreaMicroseconds &+= other.wideAreaMicroseconds
         sum.fetching &+= other.fetching
         sum.chunksFromRegion &+= other.chunksFromRegion
         sum.chunksFromAfar &+= other.chunksFromAfar
@@ -84,7 +84,7 @@ package struct RequestTotals: Codable, Sendable {
             let (after, before) = (later[keyPath: field], earlier[keyPath: field])
             result[keyPath: field] = after >= before ? after - before : 0
         }
-        result.wideAreaMicroseconds = later.wideAreaMicroseconds.map { $0 - min($0, earlier.wideAreaMicroseconds ?? 0) }
+        result.wideAreaMicroseconds = later.wideAreaMicroseconds - min(later.wideAreaMicroseconds, earlier.wideAreaMicroseconds)
         for (bucket, count) in earlier.latencies { result.latencies[bucket] = max(later.latencies[bucket] ?? 0, count) - count }
         return result
     }

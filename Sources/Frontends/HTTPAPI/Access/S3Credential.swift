@@ -4,7 +4,7 @@ package import Primitives
 /// The keys of a token for the S3 API.
 ///
 /// A node needs the secret itself to verify a signature. The token's `secretHash` therefore holds a marker and the 192 secret bits in
-/// place of a hash. No bearer token hashes to that value, and a bearer token's hash is no S3 secret. Older versions replicate it unchanged.
+/// place of a hash. No bearer token hashes to that value, and a bearer token's hash is no S3 secret.
 package struct S3Credential: Sendable {
     private static let marker = Array("ATOLLS3\u{1}".utf8)
     private static let keyPrefix = "ATOLL"

@@ -8,31 +8,15 @@ internal import Primitives
 internal import Synchronization
 
 extension RequestForwarder {
-    /// Serves a request here or on another node. A leader that runs an older version lacks the routes that prefer it, so a replica
-    /// serves those itself, as it does while no leader is known.
+    /// Serves a request here or on another node.
     func serve(_ request: APIRequest, _ route: APIRoute, on service: any NodeService, audit: RequestAudit? = nil) async throws -> Response {
-        guard route.prefersLeader, request.request.headers[.atollNode] == nil else {
-            guard let forwarded = try await response(to: request, route) else {
-                return try await StallWatch(request: request, service: service).serve(route)
-            }
-            audit?.forwarded()
-            return forwarded
+        guard let forwarded = try await response(to: request, route) else {
+            // A replica serves these routes itself while no leader is known.
+            if route.prefersLeader, request.request.headers[.atollNode] == nil { return try await route.handler(request) }
+            return try await StallWatch(request: request, service: service).serve(route)
         }
-        let body = try await request.body(limit: Int(APILimits.requestBytes))
-        func copy() -> APIRequest {
-            APIRequest(
-                request: Request(head: request.request.head, body: RequestBody(buffer: body)), principal: request.principal,
-                parameters: request.parameters, query: request.query, time: request.time)
-        }
-        if let forwarded = try await response(to: copy(), route) {
-            guard forwarded.status == .notFound, await service.quota(of: try request.filesystemID()) != nil else {
-                audit?.forwarded()
-                return forwarded
-            }
-            // Reading the body frees the connection.
-            try await forwarded.body.write(CollectedBody())
-        }
-        return try await route.handler(copy())
+        audit?.forwarded()
+        return forwarded
     }
 
     /// Calls `route` for the file system `id` with the rights of `request`, on the node that would serve it for a client. Returns the

@@ -72,7 +72,7 @@ extension APIRoutes {
         if let predecessor = options.succeeds, !options.maySucceed(predecessor.session) {
             // The catalog may have forgotten the former token. The locks of its sessions are then left to expire.
             let isForgotten = options.formerToken != nil && predecessor.session.owner != nil && !request.principal.isAdmin
-            options.succeeds = isForgotten ? nil : try request.principal.authorizedPredecessor(predecessor, readOnly: options.readOnly)
+            if isForgotten { options.succeeds = nil } else { try request.principal.requireRightToSucceed(predecessor.session) }
         }
         let session = try await service.recentSession(on: record.id, options: options, within: request.within).id
         clientLevels.noteOpened(session, with: options, request.request.headers)

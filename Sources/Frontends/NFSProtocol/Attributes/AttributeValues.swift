@@ -25,7 +25,6 @@ struct AttributeValues {
     /// fattr4 of those of `wanted` that are served.
     func encode(_ wanted: AttributeSet, to writer: inout XDRWriter) {
         var told = wanted.intersection(.supported(minor: minor)).subtracting(.setOnly)
-        // A leader that runs an older program does not tell it.
         if attributes.born == nil { told.remove(.born) }
         told.encode(to: &writer)
         var values = XDRWriter(reserving: 256)

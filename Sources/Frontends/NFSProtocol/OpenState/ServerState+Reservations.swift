@@ -48,8 +48,7 @@ extension ServerState {
         guard clients[client]?.registrations[filesystem]?.knowsOthers == false else { return }
         switch try attempt(&run, step, filesystem.rootUser, .client(.share(.requireTold))) {
         case .success: clients[client]?.registrations[filesystem]?.knowsOthers = true
-        // Among older programs reservations hold within each node.
-        case .failure(let failure): if failure.code != .notSupported { throw .status(NFSStatus(failure)) }
+        case .failure(let failure): throw .status(NFSStatus(failure))
         }
     }
 

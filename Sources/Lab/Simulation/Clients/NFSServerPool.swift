@@ -42,7 +42,7 @@ enum NFSStep {
 struct NFSServerPool {
     /// Nil where no node has an NFS server.
     var makeNFS: NFSServerMaker?
-    /// Effects for clients outside the simulation (`NFSCluster`).
+    /// Effects for clients outside the simulation.
     var outbox: [NFSEffect] = []
 
     /// Instead of a client's number: the node's own NFS server has asked.

@@ -7,7 +7,7 @@ enum DataMessage {
     static let dataTag: UInt32 = 2
     /// A message of the core that is too long for a header: its bytes, the tag `coreTag` first, come beside it.
     static let largeCoreTag: UInt32 = 3
-    /// Set in the token of a fetch for which no reader waits. Older programs give it back like any other bit.
+    /// Set in the token of a fetch for which no reader waits.
     static let backgroundBit: UInt64 = 1 << 63
 
     /// "Which of these do you lack?"

@@ -1,7 +1,7 @@
 import Primitives
 
 /// The layout of the token of a push or pin. Bits 0 to 39 count transfers, and bits 40 to 62 hold the group of the file system that
-/// the chunks belong to, or 0 for none. Older versions send 0 there and return a peer's token unchanged.
+/// the chunks belong to, or 0 for none.
 enum TransferToken {
     private static let groupShift: UInt64 = 40
     private static let largestGroup: UInt64 = (1 << 23) - 1

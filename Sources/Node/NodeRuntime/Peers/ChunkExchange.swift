@@ -269,7 +269,6 @@ final class ChunkExchange: Sendable {
             defer { storing.subtract(1, ordering: .relaxed) }
             let ok = !isRefused(token) && store(chunks, attachment)
             if let whole = note(Arrival(node: node, token: token), frames: frames, ok: ok) {
-                // Older versions ignore the attachment.
                 let reason = whole ? nil : state.withLock { $0.ownRefusal?.recentReason }
                 _ = send(.stored(token: token, ok: whole), to: node, attachment: reason.map { ByteBuffer(string: $0) })
             }

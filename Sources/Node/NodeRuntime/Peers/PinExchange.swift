@@ -71,7 +71,7 @@ final class PinExchange: Sendable {
             var problems: [NodeID: String] = [:]
             for (node, answer) in state.answers {
                 if !answer.problem.isEmpty { problems[node] = answer.problem }
-                if !answer.isOver { problems[node] = "did not answer (it is down, or runs an older version)" }
+                if !answer.isOver { problems[node] = "did not answer" }
             }
             state.answers = [:]
             return problems

@@ -1,7 +1,7 @@
 import NodeCore
 import Primitives
 
-/// The messages of `PinExchange`. Older versions log and drop them, and the requester then keeps the grace period.
+/// The messages of `PinExchange`.
 enum PinMessage: Equatable {
     /// First word of the frame header, beside the tags of `DataMessage`.
     static let tag: UInt32 = 4

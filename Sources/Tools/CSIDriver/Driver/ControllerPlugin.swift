@@ -58,7 +58,7 @@ package struct ControllerPlugin: Sendable {
         }
         guard capacity.admits(quota) else { throw RPCError(.alreadyExists, "\(attributes.label) exists already, with another quota") }
         context["id"] = id.description
-        // They have taken effect, and a node plugin of an older release would refuse them.
+        // These have taken effect, and the node plugin has no use for them.
         for key in ["keepVersions", "keepFor"] { context[key] = nil }
         let entries = context.sorted { $0.key < $1.key }.map { ProtobufField.message(3, [.string(1, $0.key), .string(2, $0.value)]) }
         return [.message(1, [.number(1, quota ?? 0), .string(2, VolumeHandle(id: id, name: name).text)] + entries)]

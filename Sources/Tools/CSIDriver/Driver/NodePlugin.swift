@@ -119,7 +119,6 @@ package final class NodePlugin: Sendable {
             try await VolumeLookup(attributes: attributes, pod: pod, client: client).resolve { source in
                 let ended = endedTargets.withLock { Array($0) }
                 let writer = MounterRequest.Writer(source: source, namespace: pod?.namespace, token: token, endedTargets: ended)
-                // With an action that an older mounter knows too.
                 do { try await send(confirmation, for: writer) } catch let error as RPCError where error.code == .notFound {}
             }
         }

@@ -165,12 +165,12 @@ struct ProgramComparison: Sendable {
         if !cluster.hasMetrics { links = [LinkBytes(from: options.primary, to: region, bytes: totals.wideAreaBytes)] }
         var run = ProgramRuns.Run(
             kind: kind, region: region.name, wallMs: (exit.elapsed + commit).inMilliseconds, commitMs: commit.inMilliseconds,
-            waitMs: Double(totals.wideAreaMicroseconds ?? 0) / 1_000, wanBytes: links.reduce(0) { $0 + $1.bytes },
+            waitMs: Double(totals.wideAreaMicroseconds) / 1_000, wanBytes: links.reduce(0) { $0 + $1.bytes },
             costUsd: LinkMeter.dollars(links, on: options.map), exitCode: exit.code)
         run.use = ProgramRuns.Use(
             requests: count(RequestName.allCases) - count([.getattr, .getxattr, .statfs, .readahead, .writebehind]),
-            mountMs: Double(totals.microseconds) / 1_000, locks: count([.setlk, .flock]), lockFiles: used.lockFiles ?? 0,
-            appends: used.appends ?? 0)
+            mountMs: Double(totals.microseconds) / 1_000, locks: count([.setlk, .flock]), lockFiles: used.lockFiles,
+            appends: used.appends)
         return (run, errors)
     }
 

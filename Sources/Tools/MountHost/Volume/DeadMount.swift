@@ -19,15 +19,21 @@ struct DeadMount {
         var isKept = false
     }
 
+    private struct Node: ClusterSelection {
+        let endpoint: String?
+        let tokenFile: String?
+        var dataDirectory: String? { nil }
+    }
+
     /// Commits the staged changes and removes the journal. If they may still be recoverable, it stays for another attempt.
     func publish() async throws -> Outcome {
         let (record, earlierLoss) = (left.record, left.unreportedLoss)
         record.restoreTrust()
-        let tokenFile = record.tokenFile.flatMap { MountedVolume.isReadableFile($0) ? $0 : nil }
+        let tokenFile = record.tokenFile.flatMap { TokenWatch.isReadableFile($0) ? $0 : nil }
         var (outcome, failure) = (Outcome?.none, CommandFailure?.none)
         for address in [record.address] + (record.neighbours ?? []).filter({ $0 != record.address }) where outcome == nil {
             do {
-                let node = MountedVolume.Node(endpoint: address, tokenFile: tokenFile)
+                let node = Node(endpoint: address, tokenFile: tokenFile)
                 outcome = try await Connection.run(node, .region(nil), "unmount") { try await commit(through: $0.client) }
             } catch {
                 let hasReachedCommit = left.journal?.isUsed == true

@@ -118,7 +118,6 @@ struct MountRequestHandler: Sendable {
             let json = try JSON.document(request, of: "request", values: 1_000)
             let limit = json["timeout_ms"]?.uint64.map { Duration.milliseconds(min($0, 600_000)) }
             switch json["op"]?.text {
-            // Two operations, because an older mount would ignore an option.
             case "tag": return try await tag(try json.string("name"), ifUnchanged: false, within: limit)
             case "tag_if_unchanged": return try await tag(try json.string("name"), ifUnchanged: true, within: limit)
             case "followers": return try await followers(json)
@@ -197,15 +196,21 @@ struct MountRequestHandler: Sendable {
 }
 
 extension MountPoint {
-    /// Sends a request to the volume that is mounted here. Nil if there is none, or if its process is of a version that takes no requests.
-    func request(_ operation: FileOperation, for command: String, within limit: Duration? = nil) throws -> MountReply? {
+    /// Sends a request to the volume that is mounted here.
+    func request(_ operation: FileOperation, for command: String, within limit: Duration? = nil) throws -> MountReply {
         try request(for: command, flushes: operation != .sessionStatus) { operation.write(to: &$0, timeout: limit) }
     }
 
     /// `flushes` first writes dirty mapped pages.
-    func request(for command: String, flushes: Bool, _ body: (inout JSONWriter) -> Void) throws -> MountReply? {
+    func request(for command: String, flushes: Bool, _ body: (inout JSONWriter) -> Void) throws -> MountReply {
         // Without /proc only the request can tell.
-        if Self.table() != nil, mounted.map({ $0.isOurs && $0.source.hasPrefix("volume/") }) != true { return nil }
+        if Self.table() != nil {
+            guard let mounted, mounted.isOurs else { throw noVolume(command) }
+            guard mounted.source.hasPrefix("volume/") else {
+                throw CommandFailure(
+                    command, path, "it is a network file system: it has no commits or versions, and every change is visible immediately")
+            }
+        }
         if flushes { MountControl.writeMappedPages(at: path) }
         var writer = JSONWriter()
         body(&writer)
@@ -213,7 +218,7 @@ extension MountPoint {
         if setxattr(path, MountControl.Call.request(id: id, inline: []).name, writer.bytes, writer.bytes.count, 0) != 0 {
             let isRefused = [EROFS, EACCES, EPERM].contains(errno)
             if !isRefused || getxattr(path, MountControl.Call.request(id: id, inline: writer.bytes).name, nil, 0) < 0 {
-                if errno == EOPNOTSUPP { return nil }
+                if errno == EOPNOTSUPP { throw noVolume(command) }
                 guard isRefused, ![ESTALE, ENOTCONN, ECONNABORTED].contains(errno) else { throw unresponsive(command) }
                 var failure = CommandFailure(
                     command, path, "permission denied", hint: "run it as a user who may write to this directory, on a writable mount point")
@@ -232,10 +237,16 @@ extension MountPoint {
 
     /// Commits or reloads the volume that is mounted here, as the commands do.
     package func perform(_ operation: FileOperation) throws -> FileValue {
-        guard let reply = try request(operation, for: operation.name) else {
-            throw CommandFailure(operation.name, path, "no volume is mounted")
-        }
-        return try reply.result.get()
+        try request(operation, for: operation.name).result.get()
+    }
+
+    private func noVolume(_ command: String) -> CommandFailure {
+        let isName = FilesystemName(given).kind == .volume
+        return CommandFailure(
+            command, path, "no volume is mounted there",
+            hint: isName
+                ? "this path exists; to name the volume instead, use \(given.dropFirst("volume/".count))"
+                : "`atoll mount volume/NAME \(path)` mounts one; `findmnt -t fuse.atoll` shows what is mounted")
     }
 
     /// Explains the `errno` of a request that got no reply.

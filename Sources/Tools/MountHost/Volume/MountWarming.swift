@@ -6,7 +6,7 @@ import FileAPI
 import Foundation
 import Primitives
 
-/// `volume warm` of a mount point. The mount caches each large file on request. An older one does so when the file is read.
+/// `volume warm` of a mount point. The mount caches each large file on request.
 package enum MountWarming {
     private static let operation = "volume warm"
     /// How often the warming starts again because the mount has moved to another version.
@@ -21,12 +21,12 @@ package enum MountWarming {
         let point = MountPoint(text)
         guard let relative = FilePath(path) else { throw CommandFailure.usage(operation, path, "a path cannot contain \"..\"") }
         for _ in 0..<attempts {
-            let before = try await state(of: point, named: text)
+            let before = try await state(of: point)
             guard let capacity = before.reply.cacheBytes else {
                 throw CommandFailure(operation, point.path, "the mount has no disk cache", hint: "mount it with --cache-size")
             }
             let result = Result { try warm(Array((point.path + relative.description).utf8CString), in: point) }
-            let after = try await state(of: point, named: text)
+            let after = try await state(of: point)
             var isComplete = false
             if case .success(let (_, refusals)) = result { isComplete = refusals.isEmpty }
             // The version of a writable mount also advances with its own commits, which replace no file.
@@ -41,11 +41,9 @@ package enum MountWarming {
             hint: "to warm each version of a follower, mount it with --warm")
     }
 
-    private static func state(of point: MountPoint, named text: String) async throws -> (reply: MountReply, version: VersionID) {
-        guard let reply = try point.request(.sessionStatus, for: operation), case .session(let status) = try await reply.value(operation)
-        else {
-            throw CommandFailure(operation, point.path, "no volume is mounted there", hint: MountedVolume.hint(forUnmounted: text))
-        }
+    private static func state(of point: MountPoint) async throws -> (reply: MountReply, version: VersionID) {
+        let reply = try point.request(.sessionStatus, for: operation)
+        guard case .session(let status) = try await reply.value(operation) else { throw JSON.invalid("outcome", "is not a status") }
         return (reply, status.version)
     }
 

@@ -15,22 +15,18 @@ package enum VolumeSessionCommands {
     package static func commit(_ name: String, _ target: ClientTarget, options: (String) throws -> CommitOptions, json: Bool) async throws {
         if name.contains("/") {
             let clock = ContinuousClock.now
-            if let reply = try MountPoint(name).request(.commit(try options("volume commit")), for: "volume commit", within: target.limit) {
-                guard case .receipt(let receipt) = try await reply.value("volume commit") else { return }
-                return Receipts.show(receipt, since: clock, json: json)
-            }
+            let reply = try MountPoint(name).request(.commit(try options("volume commit")), for: "volume commit", within: target.limit)
+            guard case .receipt(let receipt) = try await reply.value("volume commit") else { return }
+            return Receipts.show(receipt, since: clock, json: json)
         }
-        let mount = try MountedVolume(name, "volume commit")?.settled("volume commit")
-        let verb = FilesystemVerb(kind: .volume, verb: "commit", target: try mount?.target(target, "volume commit") ?? target)
+        let verb = FilesystemVerb(kind: .volume, verb: "commit", target: target)
         try await verb.run { connection in
             let options = try options(verb.operation)
-            let volume = try await verb.find(mount?.record.filesystem ?? name, connection)
+            let volume = try await verb.find(name, connection)
             let sessions = StagedSessions(connection, verb.operation)
             let clock = ContinuousClock.now
             let value: FileValue
-            if let session = try mount?.session(connection, verb.operation) ?? sessions.findOrTellLost(volume) {
-                mount?.borrow()
-                defer { mount?.giveBack() }
+            if let session = try sessions.findOrTellLost(volume) {
                 value = try await sessions.perform(.commit(options), session, volume, within: .seconds(120))
             } else {
                 // Nothing is staged: the receipt of a session in which nothing was done says the same as that of one
@@ -53,9 +49,9 @@ package enum VolumeSessionCommands {
                 $0.field("timeout_ms", limit.map { $0.inNanoseconds / 1_000_000 })
             }
         }
-        guard case .receipt(let receipt)? = try await reply?.value("volume tag") else { throw notMounted(path) }
-        if let warning = reply?.warning { Terminal.error("warning: \(Terminal.escaped(warning)); --if-unchanged refuses this") }
-        return TagPosition(name: tag, version: receipt.version, previous: reply?.previousVersion)
+        guard case .receipt(let receipt) = try await reply.value("volume tag") else { throw JSON.invalid("outcome", "is not a receipt") }
+        if let warning = reply.warning { Terminal.error("warning: \(Terminal.escaped(warning)); --if-unchanged refuses this") }
+        return TagPosition(name: tag, version: receipt.version, previous: reply.previousVersion)
     }
 
     /// Has the mount at `path` wait for the followers of a tag, for at most `wait`.
@@ -68,15 +64,9 @@ package enum VolumeSessionCommands {
                 $0.field("wait_ms", wait.inNanoseconds / 1_000_000)
             }
         }
-        _ = try await reply?.value("volume tag")
-        guard let list = reply?.followers else { throw notMounted(path) }
+        _ = try await reply.value("volume tag")
+        guard let list = reply.followers else { throw JSON.invalid("followers", "is missing") }
         return list
-    }
-
-    private static func notMounted(_ path: String) -> CommandFailure {
-        CommandFailure(
-            "volume tag", path, "no volume is mounted there, or its mount is too old for this command",
-            hint: MountedVolume.hint(forUnmounted: path))
     }
 
     package static func reload(_ name: String, _ target: ClientTarget, mode: ReloadMode, discard: Bool, json: Bool) async throws {
@@ -87,32 +77,25 @@ package enum VolumeSessionCommands {
     }
 
     private static func performReload(_ name: String, _ target: ClientTarget, mode: ReloadMode, discard: Bool, json: Bool) async throws {
-        if try await showFromMount(name, .reload(mode, discard: discard), "volume reload", target, json) { return }
-        let mount = try MountedVolume(name, "volume reload")?.settled("volume reload")
-        let verb = FilesystemVerb(kind: .volume, verb: "reload", target: try mount?.target(target, "volume reload") ?? target)
+        if name.contains("/") { return try await showFromMount(name, .reload(mode, discard: discard), "volume reload", target, json) }
+        let verb = FilesystemVerb(kind: .volume, verb: "reload", target: target)
         try await verb.run { connection in
-            let volume = try await verb.find(mount?.record.filesystem ?? name, connection)
+            let volume = try await verb.find(name, connection)
             let sessions = StagedSessions(connection, verb.operation)
-            let own = try mount?.session(connection, verb.operation)
-            let session = if let own { own } else { try await sessions.open(volume, to: discard ? .discard : .reload) }
-            do {
-                mount?.borrow()
-                defer { mount?.giveBack() }
-                _ = try await sessions.perform(.reload(mode, discard: discard), session, volume)
-            }
+            let session = try await sessions.open(volume, to: discard ? .discard : .reload)
+            _ = try await sessions.perform(.reload(mode, discard: discard), session, volume)
             guard case .session(let status) = try await sessions.perform(.sessionStatus, session, volume) else { return }
             show(status, volume, usage: nil, json)
         }
     }
 
     package static func status(_ name: String, _ target: ClientTarget, json: Bool) async throws {
-        if try await showFromMount(name, .sessionStatus, "volume status", target, json) { return }
-        let mount = try MountedVolume(name, "volume status")
-        let verb = FilesystemVerb(kind: .volume, verb: "status", target: try mount?.target(target, "volume status") ?? target)
+        if name.contains("/") { return try await showFromMount(name, .sessionStatus, "volume status", target, json) }
+        let verb = FilesystemVerb(kind: .volume, verb: "status", target: target)
         try await verb.run { connection in
-            let volume = try await verb.find(mount?.record.filesystem ?? name, connection)
+            let volume = try await verb.find(name, connection)
             let sessions = StagedSessions(connection, verb.operation)
-            if let session = try mount?.session(connection, verb.operation) ?? sessions.find(volume) {
+            if let session = try sessions.find(volume) {
                 guard case .session(let status) = try await sessions.perform(.sessionStatus, session, volume) else { return }
                 await showInFull(status, volume, connection, json)
             } else {
@@ -126,19 +109,15 @@ package enum VolumeSessionCommands {
         }
     }
 
-    /// False if `name` is not the mount point of a volume whose process takes requests.
-    private static func showFromMount(_ name: String, _ operation: FileOperation, _ command: String, _ target: ClientTarget, _ json: Bool)
-        async throws -> Bool
+    private static func showFromMount(_ path: String, _ operation: FileOperation, _ command: String, _ target: ClientTarget, _ json: Bool)
+        async throws
     {
-        guard name.contains("/"), let reply = try MountPoint(name).request(operation, for: command, within: target.limit) else {
-            return false
-        }
-        guard case .session(let status) = try await reply.value(command) else { return true }
+        let reply = try MountPoint(path).request(operation, for: command, within: target.limit)
+        guard case .session(let status) = try await reply.value(command) else { return }
         if case .failure(let failure)? = reply.usage { warnUnmeasured(failure) }
         show(
             status, reply.volume, usage: try? reply.usage?.get(), followers: reply.followers, commitError: reply.commitError,
             outdated: reply.outdated, json)
-        return true
     }
 
     private static func showInFull(_ status: SessionStatus, _ volume: FilesystemReport, _ connection: Connection, _ json: Bool) async {

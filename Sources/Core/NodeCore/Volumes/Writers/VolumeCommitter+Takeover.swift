@@ -57,7 +57,7 @@ extension VolumeCommitter {
 
     /// What the takeover reports unless the holder has committed.
     private static func gap(after lease: WriterLease, _ node: NodeServices) -> String {
-        guard let holder = lease.holder else { return "it held no lease, as a mount of an older version does not" }
+        guard let holder = lease.holder else { return "it held no lease" }
         if case .failed(let cause)? = lease.handover { return "its node \(node.nodeName(holder.node)) could not commit them: \(cause)" }
         return "its node \(node.nodeName(holder.node)) is unreachable or has restarted"
     }

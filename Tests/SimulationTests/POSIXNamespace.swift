@@ -3,6 +3,8 @@ import FileServer
 import Namespace
 import Primitives
 
+@testable import Simulation
+
 /// The namespace machine itself, without a cluster: what a front end makes of each call, command by command.
 struct POSIXNamespace: POSIXBackend {
     private var state = NamespaceState(settings: NamespaceSettings(salt: 7), time: WallTime(nanoseconds: 0))
@@ -132,7 +134,7 @@ struct POSIXNamespace: POSIXBackend {
 
 extension POSIXHistory {
     /// One history on the namespace machine; nil where it behaves as the model.
-    package static func checkNamespace(seed: UInt64, count: Int) -> POSIXFailure? { check(seed: seed, count: count, on: POSIXNamespace()) }
+    static func checkNamespace(seed: UInt64, count: Int) -> POSIXFailure? { check(seed: seed, count: count, on: POSIXNamespace()) }
 
     /// Each attempt begins with a copy of `empty`.
     static func check(seed: UInt64, count: Int, on empty: some POSIXBackend) -> POSIXFailure? {

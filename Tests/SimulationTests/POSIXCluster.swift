@@ -1,11 +1,13 @@
 import FileAPI
-package import Primitives
-package import Workloads
+import Primitives
+import Workloads
+
+@testable import Simulation
 
 /// A file system of a simulated cluster: each client is a session at the node of its region. Every call must see what the call before
 /// it did, wherever that was made: of a network file system since nobody keeps what it was told of names and attributes; of a volume
 /// since whoever was last commits, and who is next reloads.
-package struct POSIXCluster: POSIXBackend {
+struct POSIXCluster: POSIXBackend {
     private var run: WorkloadRun
     private let regions: [RegionID]
     private let kind: FilesystemKind
@@ -16,7 +18,7 @@ package struct POSIXCluster: POSIXBackend {
     private var prefix = ""
     private var histories = 0
 
-    package init(
+    init(
         map: RegionMap, machines: [WorldOptions.Machines], kind: FilesystemKind = .nfs, clients: Int, seed: UInt64
     ) throws {
         self.kind = kind
@@ -31,7 +33,7 @@ package struct POSIXCluster: POSIXBackend {
     }
 
     /// One history; nil where the cluster behaves as the model.
-    package mutating func check(seed: UInt64, count: Int) -> POSIXFailure? {
+    mutating func check(seed: UInt64, count: Int) -> POSIXFailure? {
         let history = POSIXHistory(seed: seed, count: count, clients: sessions.count, holds: false)
         guard let difference = difference(history) else { return nil }
         var other = self
@@ -69,7 +71,7 @@ package struct POSIXCluster: POSIXBackend {
         return nil
     }
 
-    package mutating func perform(_ call: POSIXCall) -> POSIXAnswer? {
+    mutating func perform(_ call: POSIXCall) -> POSIXAnswer? {
         if let failure = takeTurn(call.client) { return .failed(failure.code) }
         switch call.kind {
         case .create(let path, let exclusive):
