@@ -381,7 +381,11 @@ let package = Package(
 )
 
 // These start other modules, print, or wait for the cluster. Optimising them would only slow the release build.
-for target in package.targets where ["Reports", "CSIDriver", "NodeServer", "Diagnostics", "atoll"].contains(target.name) {
+let unoptimised: Set<String> = [
+    "Reports", "SettingsFiles", "Comparison", "LocalCluster", "MountHost", "CSIDriver", "Experiments", "MountChecker", "NodeServer",
+    "Diagnostics", "atoll",
+]
+for target in package.targets where unoptimised.contains(target.name) {
     target.swiftSettings?.append(.unsafeFlags(["-Onone", "-assert-config", "Release"], .when(configuration: .release)))
 }
 
