@@ -40,6 +40,7 @@ UNSEEN_FIELDS = {
     "PartialFault.skew_s": "needs a wrong clock",
     "Members.ca": "needs HTTPS",
     "Status.certificate_expiry_s.https": "needs HTTPS",
+    "Status.pending_upgrade": "needs a cluster below the floor",
     "NFSState.clients": "needs an NFS client",
     "NFSState.delegations": "needs an NFS client",
     "Outcome.may_be_stale": "needs a region that cannot reach a volume's leader",
