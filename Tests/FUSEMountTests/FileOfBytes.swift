@@ -33,7 +33,7 @@ final class FileOfBytes: MountableSession {
         /// Of every write.
         var refusal: FileFailure.Code?
         var refused = 0
-        /// How long its chunks are; nil where it tells of none, as older nodes.
+        /// How long its chunks are; nil if it refuses to list them.
         var chunk: Int?
         /// How often it was asked for them.
         var lists = 0
@@ -56,7 +56,7 @@ final class FileOfBytes: MountableSession {
         var stats = 0
         /// Their answers stay on the way.
         var holdsStats = false
-        /// What `readFiles` returns; nil for a node that does not accept it.
+        /// What `readFiles` returns; nil if it is refused.
         var wholeContent: [UInt8]?
         var wholeReads = 0
     }
@@ -82,6 +82,10 @@ final class FileOfBytes: MountableSession {
     }
 
     func perform(_ operation: FileOperation, payload: ByteBuffer?) async throws(FileFailure) -> FileReply {
+        switch operation {
+        case .mount(.ifNamed(_, let change)), .mount(.keepingOrphan(let change)): return try await perform(change, payload: payload)
+        default: break
+        }
         if case .read = operation {
             while state.withLock({ $0.isSilent }) {
                 guard !Task.isCancelled else { throw Self.failure(.timedOut, operation) }
@@ -179,7 +183,7 @@ final class FileOfBytes: MountableSession {
         case .statistics:
             let quota = state.reportsQuota ? state.quota.map { UInt64($0) } : nil
             return (.statistics(FilesystemStatistics(files: 1, directories: 1, bytes: UInt64(state.bytes.count), maximumBytes: quota)), nil)
-        case .open:
+        case .open, .mount(.openLockOwner):
             state.handles += 1
             return (.opened(HandleID(state.handles), attributes(state)), nil)
         case .read(let handle, let offset, let length):

@@ -33,12 +33,12 @@ import Testing
 
     // MARK: Early reads
 
-    @Test(arguments: [true, false]) func aSmallFileIsReadWithItsOpenIfTheNodeCan(can: Bool) async throws {
+    @Test(arguments: [true, false]) func aSmallFileIsReadWithItsOpenUnlessThatFails(can: Bool) async throws {
         file.state.withLock { $0.wholeContent = can ? $0.bytes : nil }
         let open = try await mount.open(try await lookUp(), flags: O_RDONLY).handle
         #expect(try await read(open) == Array("old".utf8))
         #expect(reads == (can ? 0 : 1))
-        #expect(file.state.withLock { $0.wholeReads } == (can ? 1 : 0))
+        #expect(file.state.withLock { $0.wholeReads } == 1)
     }
 
     /// The early read reaches the leader before another host's write, and the open after it.

@@ -23,15 +23,15 @@ import Testing
         #expect(try SyncPayload(xdr: PacketSamples.payload.xdrBytes) == PacketSamples.payload)
     }
 
-    /// The bytes of wire version 2, so that nobody changes them unawares.
+    /// The bytes of wire version 8, so that nobody changes them unawares.
     @Test func goldenBytes() {
         let nack = SWIMPacket(
-            wire: 2, sender: NodeID(7), run: 99, incarnation: 3, knowsReceiver: false, body: .nack(sequence: 5, subject: NodeID(2)),
+            wire: 8, sender: NodeID(7), run: 99, incarnation: 3, knowsReceiver: false, body: .nack(sequence: 5, subject: NodeID(2)),
             updates: [
                 .suspect(NodeID(2), incarnation: 4, accuser: NodeID(7))
             ])
         #expect(
-            Hex.encode(nack.xdrBytes) == "00000001" + "0000000000000007" + "0000000000000063" + "0000000000000003" + "00000000"
+            Hex.encode(nack.xdrBytes) == "00000008" + "0000000000000007" + "0000000000000063" + "0000000000000003" + "00000000"
                 + "00000004" + "00000005" + "0000000000000002" + "00000001" + "00000002" + "0000000000000002" + "0000000000000004"
                 + "0000000000000007")
         #expect(

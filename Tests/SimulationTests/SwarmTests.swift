@@ -135,7 +135,6 @@ import Testing
                 case .leave: seen.insert("leave")
                 case .upgrade(_, _, _, true): seen.insert("poison")
                 case .upgrade(_, Program.wire + 1, _, _): seen.insert("only the new wire")
-                case .upgrade(_, _, ..<Program.wire, _): seen.insert("the wire before")
                 case .replaceDisk: lost += 1
                 case .rot(_, let part):
                     lost += 1
@@ -150,7 +149,7 @@ import Testing
             seen == [
                 "late", "grace", "clones", "minority: crash", "minority: pause", "minority: isolate", "shift", "lossy", "drift", "leave",
                 "poison",
-                "only the new wire", "the wire before", "disks", "decay after a loss", "rot: log", "rot: snapshots",
+                "only the new wire", "disks", "decay after a loss", "rot: log", "rot: snapshots",
             ])
     }
 
