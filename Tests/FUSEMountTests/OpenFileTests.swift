@@ -26,6 +26,12 @@ import Testing
         return (number, try await mount.open(number, flags: O_RDWR).handle)
     }
 
+    /// The kernel looks a name up before it renames it.
+    private func lookUpOther() async throws {
+        file.state.withLock { $0.separatesNames = true }
+        _ = try await mount.lookup(NodeTable.root, Array("a".utf8))
+    }
+
     private func text(_ open: UInt64) async throws -> String {
         String(decoding: try await mount.read(open, offset: 0, length: 100).flatMap { Array($0.readableBytesView) }, as: UTF8.self)
     }
@@ -203,6 +209,7 @@ import Testing
         let name = try #require(names.last)
         let (hidden, other) = (Place(parent: root, name: Array(name.utf8)), Place(parent: root, name: Array("a".utf8)))
         _ = try await mount.lookup(root, hidden.name)
+        try await lookUpOther()
         #expect(await failure { try await mount.remove(root, hidden.name) } == .busy)
         #expect(await failure { try await mount.rename(hidden, to: other, flags: 0) } == .busy)
         #expect(await failure { try await mount.rename(other, to: hidden, flags: 0) } == .busy)
@@ -260,6 +267,7 @@ import Testing
     /// A program opens the file while another one replaces it: what it gets would be gone before it is read.
     @Test func openedWhileItIsReplaced() async throws {
         let number = try await mount.lookup(NodeTable.root, Array("f".utf8)).number
+        try await lookUpOther()
         file.state.withLock { $0.holdsRenames = true }
         let root = NodeTable.root
         let renaming = Task {

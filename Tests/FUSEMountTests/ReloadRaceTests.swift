@@ -42,6 +42,7 @@ private final class MovingVolume: MountableSession {
             throw .refused(.stale, "stat", "the file was replaced")
         case .stat: return CachingSession.reply(.attributes(before))
         case .open: return CachingSession.reply(.opened(HandleID(1), file))
+        case .mount: throw .refused(.stale, operation.name, "the node keeps no earlier view")
         default: return CachingSession.reply(.done)
         }
     }

@@ -206,7 +206,7 @@ package struct BackupJob: Sendable {
                 operation, "'\(name)'", failure.cause, hint: "no backup was recorded; run the same command again to resume")
         }
         if selection.names.isEmpty {
-            let isUnfinished = failure.has(.beingCloned) && failure.object == "'\(source.label)'"
+            let isUnfinished = failure.has(.beingCloned) && failure.isAbout("'\(source.label)'")
             if isUnfinished || !current.contains(where: { $0.id == source.id }) {
                 Terminal.error("warning: skipped '\(name)': \(isUnfinished ? failure.cause : "it was deleted during the backup")")
                 return nil

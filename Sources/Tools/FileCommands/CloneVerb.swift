@@ -22,7 +22,7 @@ extension FilesystemVerb {
             let report: FilesystemReport
             do {
                 report = try await connection.client.clone(found.id, version: version, as: new)
-            } catch let failure as FileFailure where failure.object.contains(found.id.description) || failure.isAbout("catalog") {
+            } catch let failure as FileFailure where FailureNames(found, operation).covers(failure) {
                 report = try await FailureNames(found, operation).run { throw failure }
             }
             let kept: Retention? = to == .volume ? Retention(retention) : nil

@@ -56,6 +56,9 @@ package struct FailureNames: Sendable {
         return told
     }
 
+    /// Whether the failure is about this file system or the catalog, and not about another file system.
+    func covers(_ failure: FileFailure) -> Bool { failure.object.contains(filesystem.description) || failure.isAbout("catalog") }
+
     /// What a user has no name for.
     private func isInternal(_ object: String) -> Bool {
         if object.isEmpty || object == "node" || object == "catalog" || object == "\(filesystem.kind.noun) '\(name)'"

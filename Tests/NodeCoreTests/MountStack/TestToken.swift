@@ -33,6 +33,8 @@ final class TestToken: Sendable {
     func owns(_ session: SessionID) -> Bool { session.owner == owner }
 
     static func denied(_ session: SessionID) -> FileFailure {
-        FileFailure(.permissionDenied, operation: "use", object: "session \(session.rawValue)", cause: "this token did not open it")
+        FileFailure(
+            .permissionDenied, operation: "use", object: "session \(session.rawValue)", cause: "this token did not open it",
+            reason: .otherToken)
     }
 }
