@@ -363,7 +363,16 @@ final class InProcessCluster: @unchecked Sendable {
             return try await perform(.sessionStatus, session: session, payload: nil, within: within).outcome.value
         }
 
-        func isReady(within: Duration) async -> Bool { cluster.paused { $0.hosts[index].isUp && $0.hosts[index].state.knowsCatalog } }
+        /// As `/readyz` does, it asks for an unknown file system, which takes a majority of the catalog. An idle leader that is cut off
+        /// still calls itself the leader.
+        func isReady(within: Duration) async -> Bool {
+            do throws(FileFailure) {
+                _ = try await cluster.call(index, TestToken(), nil) { id, _, now in
+                    .openSession(id, FilesystemID(kind: .nfs, high: 0, low: 0), SessionOptions(readOnly: true), deadline: now + within)
+                }
+                return true
+            } catch { return error.code == .notFound }
+        }
 
         func breakOff() { cluster.lock.withLock { cluster.failCalls(to: index, of: token) } }
     }
