@@ -24,7 +24,7 @@ import Testing
             let node = header == APIHeader.node ? [(header, "\(try json.unsigned("node"))")] : []
             let path = "/v1/sessions/\(try json.identifier("session"))/operations"
             let answer = try await fixture.raw(.POST, path, body: #"{"op":"statistics"}"#, headers: level + node)
-            #expect(answer.status == (isRefused ? 501 : 200), "\(answer.text)")
+            #expect(isRefused ? answer.text.contains(#""code":"read_only""#) : answer.status == 200, "\(answer.text)")
             #expect(answer.text.contains("install atoll \(Release.number)") == isRefused)
         }
     }

@@ -125,6 +125,16 @@ def test_run_explains_a_wrong_mount(cluster, mount, reason):
     assert_refused(cluster.cli("run", "--mount", mount, "--", "true", check=False), reason)
 
 
+def test_a_name_that_is_also_a_mount_point_gets_a_warning(cluster, volume, tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    volume.points.append(point := tmp_path / volume.name)
+    point.mkdir()
+    assert cluster.cli("volume", "commit", volume.name).stderr == ""
+    volume.mount(*MANUAL, point=point)
+    for verb in ["commit", "reload", "status"]:
+        assert f"use ./{volume.name}" in cluster.cli("volume", verb, volume.name).stderr
+
+
 def test_a_path_that_exists_is_a_mount_point(cluster, volume, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     name = f"volume/{volume.name}"

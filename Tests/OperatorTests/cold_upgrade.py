@@ -100,25 +100,35 @@ def split_by_catalog_vote(world):
     return [node for node in world.nodes if node.id in ids], [node for node in world.nodes if node.id not in ids]
 
 
-def mount_refusal(world, source):
-    """Returns what a mount prints. It must fail, either at its start or at its first operation."""
+@contextlib.contextmanager
+def mount_process(world, source):
+    """Yields the mount point and the process, once it has mounted or failed. Its log is `mount.log`."""
     (point := world.directory / "mount").mkdir(exist_ok=True)
     variables = {**os.environ, "ATOLL_ENDPOINT": world.nodes[0].address, "ATOLL_TOKEN": world.token}
     variables |= {f"ATOLL_MOUNT_{name.upper()}": str(world.directory / name) for name in ["journals", "records"]}
     command = [os.environ["ATOLL_BINARY"], "mount", source, point, "--foreground"]
-    with subprocess.Popen(command, env=variables, stdin=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True) as process:
+    with (
+        (world.directory / "mount.log").open("w") as log,
+        subprocess.Popen(command, env=variables, stdin=subprocess.DEVNULL, stderr=log) as process,
+    ):
         try:
             wait_for(lambda: is_mounted(point) or process.poll() is not None)
-            if process.poll() is None:
-                with pytest.raises(OSError):
-                    os.listdir(point)
-            else:
-                assert process.returncode == 1
+            yield point, process
         finally:
             process.kill()
             if is_mounted(point):
                 run("fusermount3", "-uz", point)
-        return process.stderr.read()
+
+
+def mount_refusal(world, source):
+    """Returns what a mount prints. It must fail, either at its start or at its first operation."""
+    with mount_process(world, source) as (point, process):
+        if process.poll() is None:
+            with pytest.raises(OSError):
+                os.listdir(point)
+        else:
+            assert process.returncode == 1
+    return (world.directory / "mount.log").read_text()
 
 
 def versions(world, url, node):
@@ -211,6 +221,26 @@ def test_nodes_without_a_majority_name_only_the_missing_nodes(tmp_path):
         stop(*world.nodes)
         start(voter, *others)
         check_waiting(world, voter, missing, url)
+
+
+def test_a_forgotten_node_and_a_forgotten_mount_are_named(tmp_path):
+    with old_cluster(LEVEL_18, Regions, tmp_path, "aaa") as world, contextlib.ExitStack() as stack:
+        *others, forgotten = world.nodes
+        url = world.api(forgotten).create("data")
+        with using(LEVEL_18):
+            world.cli("nfs", "create", "share")
+            point, _ = stack.enter_context(mount_process(world, "nfs/share"))
+        stop(*others)
+        start(*others)
+        check_waiting(world, others[0], [forgotten], url)
+        wait_for(lambda: world.get(forgotten, "/v1/status").json()["outages"])
+        assert world.json("status", check=False)["outages"] == []
+        stop(forgotten)
+        start(forgotten)
+        wait_until_upgraded(world)
+        with pytest.raises(OSError):
+            (point / "new").write_text("refused")
+        assert f"install atoll {current_release()} on this host" in (world.directory / "mount.log").read_text()
 
 
 def test_a_volume_returns_to_a_region_whose_replica_the_old_release_deleted(tmp_path):

@@ -7,6 +7,8 @@ import Primitives
 package enum ClusterOutages {
     /// The most severe report for each group. A group has no outage if its leader reports none: the other nodes are cut off or behind.
     package static func merged(_ rows: [StatusRows.Row]) -> [Outage] {
+        // During a cold upgrade, the nodes of the old release report the upgraded ones as missing.
+        guard rows.allSatisfy({ $0.pendingUpgrade == nil }) else { return [] }
         var served: Set<GroupID> = []
         for row in rows {
             let failing = Set(row.outages.map(\.group))

@@ -26,31 +26,33 @@ final class ClientLevels: Sendable {
 
     private static let sessionsMax = 4_096
     /// The sessions that a mount has opened without stating its level.
-    private let unstated = Mutex(LRUTable<SessionID, Void>())
+    private let unstated = Mutex(LRUTable<SessionID, FilesystemKind>())
 
     static func requireSupported(_ headers: HTTPFields) throws(FileFailure) {
-        if Sender(headers).isTooOld { throw refusal }
+        if Sender(headers).isTooOld { throw refusal() }
     }
 
-    func noteOpened(_ session: SessionID, with options: SessionOptions, _ headers: HTTPFields) {
+    func noteOpened(_ session: SessionID, on kind: FilesystemKind, with options: SessionOptions, _ headers: HTTPFields) {
         // Only mounts combine these options, each of which serves another kind of file system.
         guard options.keepsNumbers, options.asksOnce, headers[.atollFeatureLevel] == nil else { return }
         unstated.withLock { sessions in
-            sessions.insert(session, ())
+            sessions.insert(session, kind)
             if sessions.count > Self.sessionsMax, let oldest = sessions.oldest { sessions.remove(oldest.key) }
         }
     }
 
     func admitOperation(in session: SessionID, from sender: Sender) throws(FileFailure) {
-        if sender.isTooOld { throw Self.refusal }
+        if sender.isTooOld { throw Self.refusal() }
         guard sender.level == nil, !sender.namesNode else { return }
-        if unstated.withLock({ $0.use(session) != nil }) { throw Self.refusal }
+        guard let kind = unstated.withLock({ $0.use(session) }) else { return }
+        // A running mount of a network file system logs a refusal only if it has this code.
+        throw Self.refusal(kind == .nfs ? .readOnly : .notSupported)
     }
 
-    private static var refusal: FileFailure {
+    private static func refusal(_ code: FileFailure.Code = .notSupported) -> FileFailure {
         FileFailure(
-            .notSupported, operation: "use", object: "cluster",
-            cause: "this atoll is too old for a cluster that runs atoll \(Release.number)",
+            code, operation: "use", object: "cluster",
+            cause: "the mount's release is too old for a cluster that runs atoll \(Release.number)",
             hint: "install atoll \(Release.number) on this host, then mount again")
     }
 }

@@ -75,7 +75,7 @@ extension APIRoutes {
             if isForgotten { options.succeeds = nil } else { try request.principal.requireRightToSucceed(predecessor.session) }
         }
         let session = try await service.recentSession(on: record.id, options: options, within: request.within).id
-        clientLevels.noteOpened(session, with: options, request.request.headers)
+        clientLevels.noteOpened(session, on: record.id.kind, with: options, request.request.headers)
         let status = await service.status()
         let distance = DistanceReport(record, status)
         return .json(status: .created) { writer in

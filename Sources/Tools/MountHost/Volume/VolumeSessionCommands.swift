@@ -19,6 +19,7 @@ package enum VolumeSessionCommands {
             guard case .receipt(let receipt) = try await reply.value("volume commit") else { return }
             return Receipts.show(receipt, since: clock, json: json)
         }
+        warnOfMount(called: name)
         let verb = FilesystemVerb(kind: .volume, verb: "commit", target: target)
         try await verb.run { connection in
             let options = try options(verb.operation)
@@ -78,6 +79,7 @@ package enum VolumeSessionCommands {
 
     private static func performReload(_ name: String, _ target: ClientTarget, mode: ReloadMode, discard: Bool, json: Bool) async throws {
         if name.contains("/") { return try await showFromMount(name, .reload(mode, discard: discard), "volume reload", target, json) }
+        warnOfMount(called: name)
         let verb = FilesystemVerb(kind: .volume, verb: "reload", target: target)
         try await verb.run { connection in
             let volume = try await verb.find(name, connection)
@@ -91,6 +93,7 @@ package enum VolumeSessionCommands {
 
     package static func status(_ name: String, _ target: ClientTarget, json: Bool) async throws {
         if name.contains("/") { return try await showFromMount(name, .sessionStatus, "volume status", target, json) }
+        warnOfMount(called: name)
         let verb = FilesystemVerb(kind: .volume, verb: "status", target: target)
         try await verb.run { connection in
             let volume = try await verb.find(name, connection)
@@ -107,6 +110,13 @@ package enum VolumeSessionCommands {
                 }
             }
         }
+    }
+
+    /// A volume's name may also be that of a mount point in the working directory.
+    private static func warnOfMount(called name: String) {
+        guard let mounted = MountPoint(canonical: LocalFiles.absolute(name)).mounted, mounted.isOurs, mounted.source.hasPrefix("volume/")
+        else { return }
+        Terminal.error(Terminal.escaped("warning: '\(name)' names the volume; for the mount in this directory, use ./\(name)"))
     }
 
     private static func showFromMount(_ path: String, _ operation: FileOperation, _ command: String, _ target: ClientTarget, _ json: Bool)
