@@ -7,6 +7,6 @@ package enum ReservedXattr {
     /// As well every object of a network file system seems to have one that says where it is: a path from the root, the first of several.
     package static let place = Array("atoll.path".utf8)
 
-    /// Whoever asks for this attribute of a file has it open, and it lives on for ten minutes at least though its last name goes.
+    /// Reading this attribute marks a file as open. The file then stays for at least ten minutes, even if its last name is removed.
     package static let hold = Array("atoll.hold".utf8)
 }
